@@ -19,6 +19,7 @@
 #include "actors/context/session_table.hpp"
 #include "actors/context/usage_board.hpp"
 #include "config/config.hpp"
+#include "core/queries/request_defaults.hpp"
 #include "core/validation/limits.hpp"
 #include "metrics/node_probe.hpp"
 #include "persistence/store.hpp"
@@ -62,6 +63,8 @@ struct purge_thresholds {
 struct service_context {
   config::node_config config;
   core::core_limits limits;
+  /// The attempts of a requested task that is not a command and sets none. 0 if `tasks.retry_attempts` is set.
+  std::uint32_t fallback_attempts = core::fallback_attempts_default;
   persistence::store* store = nullptr;
   metrics::node_probe* probe = nullptr;  // null: nothing is measured
   std::string version;

@@ -13,6 +13,7 @@
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/no_cache_check.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/request_defaults.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/schedules/scheduled_call.hpp"
@@ -30,7 +31,7 @@ constexpr std::size_t returned_document_bytes_max = 2 << 20;
 
 /// Validates a plan as the intake will.
 result<plan_commands> validate_request(const service_context& context, v1::CreatePlanRequest request) {
-  return prepare_plan(std::move(request), context.limits, nullptr);
+  return prepare_plan(std::move(request), context.limits, nullptr, context.fallback_attempts);
 }
 
 /// A dry run also looks up the definitions that the plan runs as sub-plans, as the rules will.
@@ -220,6 +221,7 @@ result<prepared_definition> prepare_definition(const service_context& context, c
   if (auto named = core::check_apply_set(request.apply_set(), "apply_set"); !named) return named.failure();
   command.set_apply_set(request.apply_set());
   *command.mutable_document() = read->document();
+  core::apply_request_defaults(*command.mutable_document(), context.fallback_attempts);
   command.set_source(request.has_file() ? request.file().text() : request.source());
   if (auto fits = core::check_definition_document(command.document(), command.source()); !fits) return fits.failure();
   if (auto valid = core::check_parameters(command.document(), context.limits); !valid) return valid.failure();

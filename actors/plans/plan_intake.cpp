@@ -236,6 +236,7 @@ result<void> begin_commands(v1::CreatePlanRequest& request, const core::core_lim
   if (request.parent_task_id() == 0) {
     auto& parent = *begin.mutable_parent_spec();
     parent = std::move(*request.mutable_parent_spec());
+    core::apply_unique_defaults(parent);
     const auto& name = request.document().name();
     if (parent.title().empty()) parent.set_title(name.empty() ? "plan" : "plan " + name);
     if (parent.type().empty()) parent.set_type("plan");
@@ -251,12 +252,13 @@ void give_queue_defaults(const core::table_reader& tables, v1::PlanStepSpec& ste
   if (core::takes_queue_defaults(step)) core::take_queue_defaults(tables, retry, *step.mutable_task());
 }
 
-packed_plan with_queue_defaults(const core::table_reader& tables, const packed_plan& steps) {
+template <class Change>
+packed_plan with_changed_steps(const packed_plan& steps, const Change& change) {
   packed_plan changed;
   v1::PlanStepSpec step;
   for (std::size_t i = 0; i < steps.size(); ++i) {
     steps.read_step(i, step);
-    give_queue_defaults(tables, step);
+    change(step);
     changed.add(step);
   }
   return changed;
@@ -274,7 +276,7 @@ void complete_commands(const v1::PlanDocument& head, core::validated_plan valida
   document.set_max_parallel(head.max_parallel());
   document.set_finally_timeout_ms(head.finally_timeout_ms());
   document.set_description(head.description());
-  copy_plan_flags(head, document);
+  set_plan_flags(document);
   *document.mutable_no_cache() = head.no_cache();
   *document.mutable_labels() = head.labels();
   *document.mutable_limits() = head.limits();
@@ -291,17 +293,20 @@ void complete_commands(const v1::PlanDocument& head, core::validated_plan valida
   }
 }
 
-result<plan_commands> prepare_intake(plan_origin& origin, v1::CreatePlanRequest&& request,
-                                     const core::core_limits& limits, const core::table_reader* queue_defaults) {
+result<plan_commands> prepare_intake(plan_origin& origin, v1::CreatePlanRequest&& request, const service_context& node,
+                                     const core::table_reader* queue_defaults) {
   if (origin.rerun) return std::move(*origin.rerun);
-  if (!origin.uploaded_steps) return prepare_plan(std::move(request), limits, queue_defaults);
-  return prepare_uploaded_plan(std::move(request), std::move(*origin.uploaded_steps), limits, queue_defaults);
+  if (!origin.uploaded_steps)
+    return prepare_plan(std::move(request), node.limits, queue_defaults, node.fallback_attempts);
+  return prepare_uploaded_plan(std::move(request), std::move(*origin.uploaded_steps), node.limits, queue_defaults,
+                               node.fallback_attempts);
 }
 
 }  // namespace
 
 result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
-                                   const core::table_reader* queue_defaults) {
+                                   const core::table_reader* queue_defaults, std::uint32_t fallback_attempts) {
+  core::apply_request_defaults(*request.mutable_document(), fallback_attempts);
   plan_commands prepared;
   if (!request.idempotency_key().empty()) prepared.begin.set_content_hash(core::content_hash_of(request));
   if (auto begun = begin_commands(request, limits, prepared.begin); !begun) return begun.failure();
@@ -316,7 +321,12 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
 }
 
 result<plan_commands> prepare_uploaded_plan(v1::CreatePlanRequest&& request, packed_plan steps,
-                                            const core::core_limits& limits, const core::table_reader* queue_defaults) {
+                                            const core::core_limits& limits, const core::table_reader* queue_defaults,
+                                            std::uint32_t fallback_attempts) {
+  v1::PlanDocument& head = *request.mutable_document();
+  steps = with_changed_steps(
+      steps, [&](v1::PlanStepSpec& one) { core::apply_request_defaults(one, head, fallback_attempts); });
+  core::apply_request_defaults(head, fallback_attempts);
   v1::PlanStepSpec step;
   const core::step_source step_at = [&](std::size_t index) -> const v1::PlanStepSpec& {
     steps.read_step(index, step);
@@ -326,8 +336,8 @@ result<plan_commands> prepare_uploaded_plan(v1::CreatePlanRequest&& request, pac
   if (!request.idempotency_key().empty())
     prepared.begin.set_content_hash(core::content_hash_of(request, steps.size(), step_at));
   if (auto begun = begin_commands(request, limits, prepared.begin); !begun) return begun.failure();
-  if (queue_defaults != nullptr) steps = with_queue_defaults(*queue_defaults, steps);
-  const v1::PlanDocument& head = request.document();
+  if (queue_defaults != nullptr)
+    steps = with_changed_steps(steps, [&](v1::PlanStepSpec& one) { give_queue_defaults(*queue_defaults, one); });
   for (std::string& line : core::find_code_warnings(head, steps.size(), step_at))
     prepared.warnings.Add(std::move(line));
   auto validated = core::validate_packed_plan(head, std::move(steps), limits);
@@ -359,7 +369,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
                 const auto& rerun = self->state.origin.rerun;
-                auto prepared = prepare_intake(self->state.origin, std::move(*request), node.limits, snapshot.get());
+                auto prepared = prepare_intake(self->state.origin, std::move(*request), node, snapshot.get());
                 if (!prepared) {
                   self->quit();
                   return make_error(prepared.failure());

@@ -8,10 +8,12 @@
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <caf/typed_response_promise.hpp>
+#include <cstdint>
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
 #include "base/packed_plan.hpp"
+#include "core/queries/request_defaults.hpp"
 
 namespace hive {
 
@@ -36,12 +38,15 @@ struct plan_commands {
 };
 
 /// Checks the request and turns it into commands. The parent's spec gets title "plan NAME" and type "plan" where it
-/// has none. `queue_defaults`: where settings of queues stand; nullptr: none has any for its tasks.
+/// has none. `queue_defaults`: where settings of queues stand; nullptr: none has any for its tasks. Applies the
+/// request defaults.
 result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
-                                   const core::table_reader* queue_defaults);
+                                   const core::table_reader* queue_defaults,
+                                   std::uint32_t fallback_attempts = core::fallback_attempts_default);
 /// The same for a request whose steps were uploaded in parts.
 result<plan_commands> prepare_uploaded_plan(v1::CreatePlanRequest&& request, packed_plan steps,
-                                            const core::core_limits& limits, const core::table_reader* queue_defaults);
+                                            const core::core_limits& limits, const core::table_reader* queue_defaults,
+                                            std::uint32_t fallback_attempts = core::fallback_attempts_default);
 
 /// Refuses in a dry run what the rules would refuse for the plan's scope, which may be null.
 result<void> check_dry_run_scope(const v1::TaskScope* scope, const v1::BeginPlan& begin,

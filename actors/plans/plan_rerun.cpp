@@ -31,7 +31,7 @@ result<plan_commands> prepare_new_version(const service_context& context, const 
     return carried.failure();
   *create.mutable_parent_spec() = earlier.draft.begin.parent_spec();
   create.mutable_parent_spec()->clear_labels();  // they would win over those of the document
-  return prepare_plan(std::move(create), context.limits, &tables);
+  return prepare_plan(std::move(create), context.limits, &tables, context.fallback_attempts);
 }
 
 result<plan_commands> prepare_same_version(const service_context& context, const core::stored_plan& earlier,

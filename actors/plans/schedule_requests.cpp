@@ -24,6 +24,7 @@
 #include "core/queries/definition_queries.hpp"
 #include "core/queries/dropped_settings.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/request_defaults.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/queries/run_defaults.hpp"
 #include "core/records/definition_rows.hpp"
@@ -64,7 +65,7 @@ result<void> normalize_work(v1::ScheduleSpec& spec, v1::CreatePlan& plan, const 
   v1::CreatePlanRequest request;
   *request.mutable_document() = spec.plan();
   begin_trace(context, *request.mutable_parent_spec());
-  auto commands = prepare_plan(std::move(request), limits, &tables);
+  auto commands = prepare_plan(std::move(request), limits, &tables, context.fallback_attempts);
   if (!commands) return core::within("plan.", commands.failure());
   *plan.mutable_begin() = std::move(commands->begin);
   for (auto& step : commands->steps) *plan.add_steps() = std::move(step);
@@ -111,6 +112,8 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
   v1::ScheduleSpec& spec = *request.mutable_spec();
+  if (spec.has_task()) core::apply_request_defaults(*spec.mutable_task(), context.fallback_attempts);
+  if (spec.has_plan()) core::apply_request_defaults(*spec.mutable_plan(), context.fallback_attempts);
   *command.mutable_asked()->mutable_retry() = spec.task().retry();
   *command.mutable_asked()->mutable_timeouts() = spec.task().timeouts();
   if (auto normal = normalize_work(spec, *command.mutable_plan(), context, tables); !normal)

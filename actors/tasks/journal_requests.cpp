@@ -8,6 +8,7 @@
 #include "actors/tasks/task_manager.hpp"
 #include "core/queries/journal_queries.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/request_defaults.hpp"
 #include "core/queries/task_intake.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/validation/text_rules.hpp"
@@ -28,11 +29,13 @@ void copy_request(const Request& request, Request& command) {
 }
 
 /// Gives a signal's start what a created task gets.
-result<void> prepare_start(const service_context& context, v1::TaskSpec& spec) {
+result<void> prepare_start(const service_context& context, v1::TaskSpec& spec, const std::string& unique_key) {
   begin_trace(context, spec);
   const auto snapshot = context.has_queue_defaults ? context.store->read() : nullptr;
-  const auto prepared = core::prepare_task(spec, context.limits, snapshot.get(), "start.");
-  return prepared ? result<void>{} : prepared.failure();
+  const auto prepared = core::prepare_task(spec, context.limits, snapshot.get(), "start.", context.fallback_attempts);
+  if (!prepared) return prepared.failure();
+  core::apply_start_defaults(spec, unique_key);
+  return {};
 }
 
 }  // namespace
@@ -53,7 +56,7 @@ caf::result<v1::GetJournalResponse> task_manager_state::serve(v1::GetJournalRequ
 
 caf::result<v1::SignalTaskResponse> task_manager_state::serve(v1::SignalTaskRequest& request) {
   if (request.has_start()) {
-    if (auto prepared = prepare_start(*context, *request.mutable_start()); !prepared)
+    if (auto prepared = prepare_start(*context, *request.mutable_start(), request.unique_key()); !prepared)
       return refuse(*context, name, prepared.failure());
   }
   if (request.is_request() && request.idempotency_key().empty())

@@ -163,7 +163,7 @@ caf::result<v1::CreateTasksResponse> task_manager_state::serve(v1::CreateTasksRe
   for (int i = 0; i < request.specs_size(); ++i) {
     auto& spec = *request.mutable_specs(i);
     begin_trace(*context, spec);
-    const auto hash = core::prepare_task(spec, context->limits, snapshot.get(), "spec.");
+    const auto hash = core::prepare_task(spec, context->limits, snapshot.get(), "spec.", context->fallback_attempts);
     if (!hash) {
       batch.refuse_item(i, hash.failure());
       continue;

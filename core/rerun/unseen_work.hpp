@@ -8,14 +8,12 @@
 #include "core/rerun/stored_plan.hpp"
 #include "core/scope/item_lister.hpp"
 #include "core/scope/nested_work.hpp"
-#include "core/scope/step_references.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 
 /// The needs without outputs that can run again while a cached step still hits.
 inline std::set<std::string> needs_that_may_spare(const v1::PlannedStep& planned) {
-  if (planned.step().sub_plan() != 0) return referenced_steps(planned.task(), planned.step());
   const v1::FanOut& fan_out = planned.task().fan_out();
   std::set<std::string> listers{fan_out.items_of().begin(), fan_out.items_of().end()};
   if (const auto lister = find_item_lister(fan_out)) listers.insert(lister->step);

@@ -73,6 +73,11 @@ void keep_hashed_fields(std::string& message) {
   message.resize(kept);
 }
 
+/// Stored hashes do not tell an explicit false from an absent field.
+bool declines_type_check(const v1::TaskSpec& spec) {
+  return spec.unique().has_is_type_checked() && !spec.unique().is_type_checked();
+}
+
 }  // namespace
 
 void content_hash::mix(std::uint64_t word) {
@@ -109,8 +114,9 @@ std::uint64_t row_hash_of(std::string_view bytes) {
 }
 
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked) {
-  if (spec.unique().is_serial()) {  // the only hint in `unique`
+  if (spec.unique().is_serial() || declines_type_check(spec)) {  // `is_serial` is the only hint in `unique`
     v1::TaskSpec plain = spec;
+    if (declines_type_check(plain)) plain.mutable_unique()->clear_is_type_checked();
     plain.mutable_unique()->clear_is_serial();
     return content_hash_of(plain, asked);
   }
@@ -140,6 +146,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t 
   parent.clear_trace_parent();
   parent.clear_trace_state();
   clear_hints(parent);
+  if (declines_type_check(parent)) parent.mutable_unique()->clear_is_type_checked();
   if (parent.has_cache()) *parent.mutable_cache() = request.parent_spec().cache();  // stored hashes cover all of it
   add_message(hash, parent, scratch);
   const v1::PlanDocument& document = request.document();

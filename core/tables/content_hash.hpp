@@ -35,7 +35,7 @@ std::uint64_t row_hash_of(std::string_view bytes);
 /// policy as it came: the defaults that were filled in are the node's settings.
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked);
 
-/// Of a plan as it came: parent, document and steps.
+/// Of a plan: its parent as it came, and its document and steps with their request defaults.
 std::uint64_t content_hash_of(const v1::CreatePlanRequest& request);
 /// The same if its steps are apart from it. A step must stay valid until the next one is asked for.
 std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t step_count,
