@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/plan_flags.hpp"
 #include "base/utf8.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
@@ -87,6 +88,7 @@ class argo_reader {
   }
 
   void read_head(const argo_map& root, const argo_map& spec) {
+    set_plan_flags(plan_.head());
     const auto metadata = root.find("metadata");
     const argo_map about = metadata ? argo_map{*metadata} : argo_map{};
     const auto name = about.has("name") ? about.find("name") : about.find("generateName");

@@ -166,6 +166,26 @@ result<std::string> fill_process_template(std::string_view payload, scope& from,
   return known ? std::move(plain) : result<std::string>{known.failure()};
 }
 
+std::string with_changed_code(std::string_view payload, const std::function<std::string(const std::string&)>& change) {
+  const auto source = read_process_payload(payload);
+  const std::vector<code_field> fields = source ? find_code_fields(*source) : std::vector<code_field>{};
+  if (fields.empty()) return std::string{payload};
+  const auto replace = [&change](value& code) {
+    if (code.is_string()) code = change(code.as_string());
+  };
+  map changed = source->as_map();
+  for (const code_field& field : fields) {
+    const auto found = changed.find(field.key);
+    if (found == changed.end()) continue;
+    replace(found->second);
+    if (!found->second.is_list()) continue;
+    list words = found->second.as_list();
+    for (std::size_t at = field.first; at <= field.last && at < words.size(); ++at) replace(words[at]);
+    found->second = std::move(words);
+  }
+  return write_json(value{std::move(changed)});
+}
+
 result<std::vector<code_risk>> check_process_template(std::string_view payload, const type_lookup& types) {
   std::vector<code_risk> risks;
   if (!may_have_templates(payload)) return risks;

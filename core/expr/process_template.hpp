@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,9 @@ namespace hive::expr {
 /// As fill_json_template(), but every value in shell code is literal (literal_code.hpp). A list that is a whole
 /// unquoted argument gives one word for each element.
 result<std::string> fill_process_template(std::string_view payload, scope& from, budget& cost);
+
+/// The payload with `change(text)` in place of each text that a program runs as code. Templates are not evaluated.
+std::string with_changed_code(std::string_view payload, const std::function<std::string(const std::string&)>& change);
 
 /// A value that can become code, whatever hive does.
 struct code_risk {

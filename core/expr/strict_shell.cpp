@@ -56,10 +56,40 @@ result<shell_command> shell_of_payload(const value& payload) {
   return payload.member("script").is_null() ? result<shell_command>{shell_of_argv(payload)} : shell_of_script(payload);
 }
 
-/// Adds no line, so that the shell's messages keep their line numbers.
-void add_unset_check(value& code) {
-  constexpr std::string_view check = "set -u; ";
-  if (code.is_string() && !code.as_string().starts_with(check)) code = std::string{check} + code.as_string();
+/// The payload with its shell code replaced by `change(code, shell)`.
+template <class Change>
+std::string with_changed_shell_code(std::string_view payload, const Change& change) {
+  const auto source = read_process_payload(payload);
+  const auto shell = source ? shell_of_payload(*source) : source.failure();
+  if (!shell || shell->key.empty()) return std::string{payload};
+  const auto replace = [&](value& code) {
+    if (code.is_string()) code = change(code.as_string(), *shell);
+  };
+  map changed = source->as_map();
+  if (shell->code.from == code_source::place::word) {
+    list words = shell->words.as_list();
+    if (shell->code.index < words.size()) replace(words[shell->code.index]);
+    changed[shell->key] = std::move(words);
+  } else {
+    replace(changed[shell->key == "argv" ? "stdin" : "script"]);
+  }
+  return write_json(value{std::move(changed)});
+}
+
+/// A `set` command that turns off the checks which the shell's own options do not ask for. Empty if they ask for all.
+std::string undo_added_checks(const shell_command& shell) {
+  const std::vector<std::string> words = words_of(shell.words);
+  std::string letters = "eu";
+  bool has_pipefail = false;
+  for (std::size_t at = shell.code.shell_index + 1; at < std::min(shell.code.index, words.size()); ++at) {
+    const std::string& word = words[at];
+    const bool is_short = word.starts_with('-') && !word.starts_with("--");
+    if (word == "errexit" || (is_short && word.contains('e'))) std::erase(letters, 'e');
+    if (word == "nounset" || (is_short && word.contains('u'))) std::erase(letters, 'u');
+    has_pipefail = has_pipefail || word == "pipefail";
+  }
+  const std::string options = (letters.empty() ? "" : " +" + letters) + (has_pipefail ? "" : " +o pipefail");
+  return options.empty() ? "" : "set" + options + "; ";
 }
 
 /// bash takes long options only before all others.
@@ -101,19 +131,21 @@ result<std::string> with_strict_shell(std::string_view payload) {
   return write_json(value{std::move(changed)});
 }
 
+// Neither adds a line, so that the shell's messages keep their line numbers.
 std::string with_unset_check(std::string_view payload) {
-  const auto source = read_process_payload(payload);
-  const auto shell = source ? shell_of_payload(*source) : source.failure();
-  if (!shell || shell->key.empty()) return std::string{payload};
-  map changed = source->as_map();
-  if (shell->code.from == code_source::place::word) {
-    list words = shell->words.as_list();
-    if (shell->code.index < words.size()) add_unset_check(words[shell->code.index]);
-    changed[shell->key] = std::move(words);
-  } else {
-    add_unset_check(changed[shell->key == "argv" ? "stdin" : "script"]);
-  }
-  return write_json(value{std::move(changed)});
+  return with_changed_shell_code(payload, [](const std::string& code, const shell_command& /*shell*/) {
+    constexpr std::string_view check = "set -u; ";
+    return code.starts_with(check) ? code : std::string{check} + code;
+  });
+}
+
+std::string with_lax_shell(std::string_view payload) {
+  return with_changed_shell_code(payload, [](std::string code, const shell_command& shell) {
+    const std::size_t line_end = code.find('\n');
+    const std::size_t start = code.starts_with("#!") && line_end != std::string::npos ? line_end + 1 : 0;
+    code.insert(start, undo_added_checks(shell));
+    return code;
+  });
 }
 
 }  // namespace hive::expr

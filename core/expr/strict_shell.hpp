@@ -18,4 +18,8 @@ result<std::string> with_strict_shell(std::string_view payload);
 /// the shell would also apply to its startup files, which seldom expect it.
 std::string with_unset_check(std::string_view payload);
 
+/// The payload of a process whose shell code begins by undoing the two functions above, with `set +eu +o pipefail`.
+/// Options that its own command line sets stay on, and a `#!` line stays first.
+std::string with_lax_shell(std::string_view payload);
+
 }  // namespace hive::expr

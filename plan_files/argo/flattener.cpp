@@ -256,6 +256,7 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
   if (is_work(used)) {
     read_files(used, scope, step, made);
     read_memoize(used, scope, step);
+    step.mutable_task()->set_payload(with_argo_code(step.task().payload()));
     wait_for_raw_artifacts(step, used.where(), begin);
   }
   add(std::move(step), begin, used.where());
@@ -346,7 +347,11 @@ void argo_flattener::tell_images() {
 
 void argo_flattener::add(v1::PlanStepSpec spec, const entry& begin, const field& origin) {
   for (const std::string& need : begin.needs) spec.add_needs(need);
-  spec.set_trigger(begin.trigger);
+  // A plan must say that a step runs although one of its needs was skipped, or was an approval that may fail.
+  const bool may_pass_need = spec.needs_size() > (has_tolerated_approval_ ? 0 : 1);
+  const bool is_plain = begin.trigger == v1::STEP_TRIGGER_UNSPECIFIED;
+  spec.set_trigger(is_plain && may_pass_need ? v1::STEP_TRIGGER_COMPLETED : begin.trigger);
+  has_tolerated_approval_ = has_tolerated_approval_ || (spec.wait().is_approval() && spec.allow_failure());
   spec.set_condition(begin.condition);
   spec.set_is_finally(is_at_end_);
   steps_.push_back({std::move(spec), origin});

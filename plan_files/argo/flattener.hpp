@@ -170,7 +170,8 @@ class argo_flattener {
   std::vector<field> images_;
   lanes lanes_;                       // of the template that is being written out
   std::uint32_t items_parallel_ = 0;  // items of an array that may run at a time; 0: any number
-  bool is_at_end_ = false;            // the steps of an exit handler are written
+  bool has_tolerated_approval_ = false;
+  bool is_at_end_ = false;  // the steps of an exit handler are written
 };
 
 }  // namespace hive::plan_files

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plan_flags.hpp"
 #include "core/expr/expression.hpp"
 #include "plan_files/argo/flattener.hpp"
 #include "plan_files/steps/rule_fields.hpp"
@@ -34,6 +35,9 @@ argo_step argo_flattener::add_sub_plan(const argo_map& used, const argo_scope& s
   v1::PlanStepSpec step;
   v1::PlanDocument& child = *step.mutable_sub_plan()->mutable_document();
   child.set_name(head_.name());
+  set_plan_flags(child);
+  // Only a stated policy makes a failed item stop the other sub-plans.
+  if (head_.failure_policy() == v1::FAILURE_POLICY_UNSPECIFIED) head_.set_failure_policy(v1::FAILURE_POLICY_FAIL_FAST);
   json arguments = json::object();
   const auto pass = [&](const std::string& parameter, const std::string& value) {
     child.add_parameters()->set_name(parameter);

@@ -5,6 +5,9 @@
 #include <cmath>
 
 #include "base/text.hpp"
+#include "core/expr/process_template.hpp"
+#include "core/expr/strict_shell.hpp"
+#include "core/expr/text_template.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/default_limits.hpp"
 #include "plan_files/steps/step_reader.hpp"
@@ -161,6 +164,19 @@ void read_selector(const field& where, const argo_scope& scope, argo_findings& f
   }
 }
 
+/// A text that cannot be parsed stays as it is, for the rules of plans to refuse.
+std::string with_raw_values(const std::string& code) {
+  const auto parsed = expr::text_template::parse(code);
+  if (!parsed) return code;
+  argo_text pieces;
+  for (const expr::text_template::part& part : parsed->parts()) {
+    append(pieces, literal(part.text));
+    for (const expr::expression& embedded : part.embedded)
+      append(pieces, expression("raw(" + embedded.to_text() + ")"));
+  }
+  return as_template(pieces);
+}
+
 }  // namespace
 
 std::optional<field> argo_defaults::find(const argo_map& from, const char* key) const {
@@ -220,6 +236,10 @@ bool read_argo_command(const argo_map& from, const argo_scope& scope, argo_findi
   step.mutable_task()->set_type(process_type);
   step.mutable_task()->set_payload(payload.dump());
   return true;
+}
+
+std::string with_argo_code(const std::string& payload) {
+  return expr::with_lax_shell(expr::with_changed_code(payload, with_raw_values));
 }
 
 void read_argo_request(const argo_map& from, const argo_scope& scope, argo_findings& findings, v1::PlanStepSpec& step) {

@@ -24,6 +24,9 @@ std::string add_outside_parameter(const field& reference, bool is_secret, v1::Pl
 bool read_argo_command(const argo_map& from, const argo_scope& scope, argo_findings& findings, v1::PlanDocument& head,
                        v1::PlanStepSpec& step);
 
+/// Makes a process run as under Argo, which pastes values into code, and lets a shell go on after an error.
+std::string with_argo_code(const std::string& payload);
+
 /// An HTTP template as a call of curl.
 void read_argo_request(const argo_map& from, const argo_scope& scope, argo_findings& findings, v1::PlanStepSpec& step);
 
