@@ -50,6 +50,7 @@ result<Config> load(const std::string& path, const std::vector<setting_override>
       config.storage.keep_percent_max = 0;
     config.storage.is_keep_chosen =
         is_given(settings, "storage.keep_bytes_max") || is_given(settings, "storage.keep_percent_max");
+    config.tasks.are_attempts_chosen = is_given(settings, "tasks.retry_attempts");
     if (config.http.without_tls) config.http.trust_local_users = false;
   }
   return config;

@@ -134,6 +134,7 @@ struct node_config {
     std::int64_t retention_ms = 7LL * 24 * 3600 * 1000;
     std::int64_t cancel_grace_ms = 10'000;
     std::uint32_t retry_attempts = 3;
+    bool are_attempts_chosen = false;  // no setting: whether retry_attempts was given
     std::int64_t backoff_initial_ms = 1'000;
     std::int64_t backoff_max_ms = 60'000;
     std::uint32_t poison_workers_lost = 3;

@@ -351,8 +351,10 @@ std::vector<setting> work_sections(node_config& config) {
        "How long to keep finished tasks and plans, and the records of departed workers.", second_ms, 10 * year_ms},
       {"tasks", "cancel_grace_ms", &tasks.cancel_grace_ms,
        "How long to wait for a worker to confirm a cancel before the task is marked canceled anyway.", 0, hour_ms},
-      {"tasks", "retry_attempts", &tasks.retry_attempts, "Default number of attempts per task, including the first.", 1,
-       1'000},
+      {"tasks", "retry_attempts", &tasks.retry_attempts,
+       "Default number of attempts per task, including the first. Unless it is set, only commands get 3, and other "
+       "tasks 10.",
+       1, 1'000},
       {"tasks", "backoff_initial_ms", &tasks.backoff_initial_ms, "Default backoff before the first retry.", 1, day_ms},
       {"tasks", "backoff_max_ms", &tasks.backoff_max_ms, "Default maximum backoff between attempts.", 1, 30 * day_ms},
       {"tasks", "poison_workers_lost", &tasks.poison_workers_lost,

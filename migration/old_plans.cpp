@@ -22,12 +22,17 @@ struct old_rules {
   bool has_external_inputs = false;
   bool is_of_release_1_0 = false;  // its templates respelled numbers
   bool is_validated_again = false;
+  bool has_other_end = false;  // its result or its outputs could differ
 
   /// The rules of a document within this plan. `head` is a v1::PlanDocument or a v1::PlanSpec.
   template <class Head>
   [[nodiscard]] old_rules of(const Head& head) const {
-    return {!head.has_guarded_inputs(), head.has_guarded_steps(), has_external_inputs, is_of_release_1_0,
-            is_validated_again};
+    old_rules inner = *this;
+    inner.is_old = !head.has_guarded_inputs();
+    inner.has_guarded_steps = head.has_guarded_steps();
+    inner.has_other_end =
+        (is_of_release_1_0 && !head.result().empty()) || (!head.has_guarded_steps() && !head.outputs().empty());
+    return inner;
   }
 };
 
@@ -36,12 +41,15 @@ bool has_computed_items(const v1::TaskSpec& task) { return task.fan_out().Serial
 /// Other steps are stored as they will run, and today's rules can at most refuse what the old ones let pass.
 bool step_could_differ(const old_rules& rules, const v1::PlanStep& step, const v1::TaskSpec& task) {
   if (!rules.is_old) return false;
-  if (rules.has_external_inputs || (rules.is_of_release_1_0 && step.has_templates())) return true;
+  if (rules.has_external_inputs || rules.has_other_end) return true;
+  if (rules.is_of_release_1_0 && (step.has_templates() || task.has_fan_out())) return true;
   if (rules.has_guarded_steps) return false;
   const bool is_command = task.type() == "process" || !step.placement().type().empty();
-  if (is_command && (rules.is_validated_again || step.has_templates() || step.has_placement())) return true;
-  return task.has_fan_out() &&
-         (step.sub_plan() != 0 || has_computed_items(task) || has_computed_items(step.made_from()));
+  if (rules.is_validated_again && (is_command || (step.is_finally() && !step.fails_plan()))) return true;
+  if (is_command && (step.has_templates() || step.has_placement())) return true;
+  // Arguments now keep the order of their keys. A retry would take them for new ones, and repeat the whole sub-plan.
+  if (step.sub_plan() != 0 && (task.has_fan_out() || task.payload().contains(':'))) return true;
+  return has_computed_items(task) || has_computed_items(step.made_from());
 }
 
 bool takes_external_inputs(const v1::PlanDocument& head) {
@@ -159,7 +167,7 @@ bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const
     const auto step_status = core::views::read_status(tables, plan.first_step_task_id() + index);
     if (!step_status || !may_still_run(tables, *step_status, status->state())) continue;
     const auto step = core::views::read_step(tables, id, index);
-    const auto task = core::views::read_spec_without_payload(tables, plan.first_step_task_id() + index);
+    const auto task = core::views::read_spec(tables, plan.first_step_task_id() + index);
     if (!step || !task) continue;  // a repair has removed the row, and removes the plan next
     if (step->sub_plan() != 0 && !walk)
       walk.emplace(documents.emplace(core::read_documents(tables, core::root_of(id, plan))));

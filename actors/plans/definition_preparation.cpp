@@ -6,7 +6,6 @@
 #include "actors/plans/link_check.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
-#include "base/released_words.hpp"
 #include "base/task_scope.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/definition_check.hpp"
@@ -129,9 +128,9 @@ void warn_of_schedules(const service_context& context, const core::table_reader&
         schedule ? core::check_scheduled_call(schedule->spec(), stored, context.limits, log_now_unix_ms(context))
                  : result<void>{};
     if (!fits) {
-      response.add_warnings("schedule " + name + std::string{broken_schedule_words} +
-                            ", and skips its runs until you update it: " + fits.failure().field + ": " +
-                            core::without_own_name(fits.failure()).message);
+      response.add_warnings("schedule " + name +
+                            " cannot start this version, and skips its runs until you update it: " +
+                            fits.failure().field + ": " + core::without_own_name(fits.failure()).message);
       v1::WarningCode& code = *response.add_warning_codes();
       code.set_kind(v1::WarningCode::KIND_SCHEDULE_BROKEN);
       code.set_schedule(name);

@@ -6,7 +6,6 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/change_one.hpp"
 #include "actors/tasks/task_manager.hpp"
-#include "base/label_search.hpp"
 #include "core/queries/dropped_settings.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/usage_lists.hpp"
@@ -121,7 +120,10 @@ caf::result<v1::ReleaseHoldResponse> task_manager_state::serve(v1::ReleaseHoldRe
 }
 
 caf::result<v1::StartBulkChangeResponse> task_manager_state::serve(v1::StartBulkChangeRequest& request) {
-  if (!request.change().filter().label_contains().empty()) return make_error(label_search_in_bulk_change());
+  if (!request.change().filter().label_contains().empty()) {
+    return make_error(error{errc::invalid_argument, "applies only to lists; select the tasks by whole labels",
+                            "change.filter.label_contains"});
+  }
   return change_one<v1::StartBulkChangeResponse>(
       *this, request, true,
       [&](v1::Command& command) { *command.mutable_start_bulk_change()->mutable_change() = request.change(); },

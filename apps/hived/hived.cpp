@@ -214,6 +214,7 @@ service_context_ptr make_context(const config::node_config& settings, persistenc
   auto context = std::make_shared<service_context>();
   context->config = settings;
   context->limits = limits_of(settings);
+  if (settings.tasks.are_attempts_chosen) context->fallback_attempts = 0;
   context->store = &store;
   context->probe = &probe;
   context->version = HIVE_VERSION;

@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/journal_fields.hpp"
 #include "base/json_scanner.hpp"
 #include "core/admission/entity_turns.hpp"
 #include "core/admission/lingering.hpp"

@@ -103,7 +103,7 @@ void note_unchecked_input(const context& on, task_id id, v1::TaskStatus& status)
   const auto worker = views::read_worker(on.tables, status.worker_id());
   const bool checks_paths = worker && has_worker_feature(worker->spec(), worker_feature::path_checks);
   for (const external_input& input : inputs_of_stored_task(on.tables, id, status)) {
-    if (!input.is_guarded || (checks_paths && !is_url(input.location))) continue;
+    if (checks_paths && !is_url(input.location)) continue;
     const std::string shown{cut_text(shown_location(input.location), on.state.limits.reason_text_bytes_max)};
     status.mutable_cache()->set_changed_input(shown);
     const std::string why =

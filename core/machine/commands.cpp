@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "base/file_tree.hpp"
-#include "base/journal_fields.hpp"
 #include "base/schema_fields.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/limit_settings.hpp"
@@ -37,6 +36,12 @@
 
 namespace hive::core {
 namespace {
+
+/// Whether the report belongs to a workflow.
+bool uses_journal(const v1::TaskReport& report) {
+  return report.has_record() || report.has_suspended() || report.has_restarted() || report.has_parked() ||
+         report.has_emit() || report.has_journal();
+}
 
 using body = v1::Command::BodyCase;
 

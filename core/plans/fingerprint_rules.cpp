@@ -31,10 +31,7 @@ input_list unchecked_inputs(context& on, const plan_record& plan, const v1::Task
   for (external_input& written : read_input_list(step.payload())) inputs.push_back(std::move(written));
   on.work_done += inputs.size();
   sort_inputs(inputs);
-  for (external_input& one : inputs) {
-    one.data_stamp = no_fingerprint;
-    one.is_guarded = true;
-  }
+  for (external_input& one : inputs) one.data_stamp = no_fingerprint;
   if (const known_inputs above{on.tables, plan.status}; !above.empty())
     std::erase_if(inputs, [&above](const external_input& one) { return above.has(one); });
   return inputs;

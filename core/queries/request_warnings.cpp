@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/mig_slices.hpp"
-#include "base/released_words.hpp"
 #include "base/worker_features.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/queries/unset_limit.hpp"
@@ -76,7 +75,7 @@ std::string request_warnings::of_task(const v1::TaskSpec& spec, std::uint32_t fa
   }
   // Any worker with a pool can hold a variant whose amounts are all 0.
   const bool needs_nothing = std::ranges::any_of(*variants, [](const resource_request& one) { return one.empty(); });
-  return std::string{unheld_request_words} + (needs_nothing ? "resources" : describe_requests(*variants)) +
+  return std::string{"no known worker offers "} + (needs_nothing ? "resources" : describe_requests(*variants)) +
          (is_offered ? " and matches the task's type, queue, capabilities and labels" : "") +
          "; the task waits until one does";
 }

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/label_search.hpp"
 #include "base/utf8.hpp"
 #include "core/listing/label_sources.hpp"
 #include "core/listing/page_token.hpp"
@@ -357,6 +356,15 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
   });
   if (sorted.size() > error_groups_max) sorted.resize(error_groups_max);
   for (auto& group : sorted) *response.add_error_groups() = std::move(group);
+}
+
+/// The filter takes `label_contains` as its first label, without a key. Page tokens hash that form.
+void move_label_search_to_labels(v1::ListTasksRequest& request) {
+  if (request.label_contains().empty()) return;
+  auto& labels = *request.mutable_labels();
+  labels.Add()->set_value(request.label_contains());
+  std::rotate(labels.pointer_begin(), labels.pointer_end() - 1, labels.pointer_end());
+  request.clear_label_contains();
 }
 
 }  // namespace

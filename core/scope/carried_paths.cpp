@@ -129,8 +129,7 @@ bool add_carried_paths(const table_reader& tables, std::uint64_t task, input_lis
   for (const external_input& input : inputs) listed.insert(input.location);
   for (external_input& input : read_input_list(*text)) {
     input.is_carried = true;
-    if (input.is_guarded && !is_url(input.location) && listed.insert(input.location).second)
-      inputs.push_back(std::move(input));
+    if (!is_url(input.location) && listed.insert(input.location).second) inputs.push_back(std::move(input));
   }
   return true;
 }

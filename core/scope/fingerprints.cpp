@@ -62,7 +62,7 @@ const external_input* known_inputs::at(std::string_view location) const {
 bool known_inputs::has(const external_input& input) const {
   const external_input* const found = at(input.location);
   return found != nullptr && (found->is_by_content || !input.is_by_content) && (found->is_listed || !input.is_listed) &&
-         (found->is_guarded || !input.is_guarded);
+         (!found->is_old || input.is_old);
 }
 
 bool known_inputs::covers(std::string_view location) const {

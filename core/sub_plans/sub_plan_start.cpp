@@ -106,7 +106,6 @@ bool lacks_fingerprint_step(const context& on, const plan_record& outer, std::ui
   const auto document = require_document(on, outer, number, 0);
   if (!document) return false;
   input_list inputs = inputs_in_arguments(document->head(), arguments, read_listing(on, outer, number, *document));
-  for (external_input& one : inputs) one.is_guarded = true;
   const known_inputs known{on.tables, outer.status};
   if (std::ranges::all_of(inputs, [&known](const external_input& one) { return known.has(one); })) return false;
   const auto first = require_document(on, outer, number, 1);

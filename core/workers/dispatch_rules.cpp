@@ -107,7 +107,6 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
     // At least 1: 0 says that there is none.
     if (limit.due_unix_ms != run_limit{}.due_unix_ms) {
       message.set_run_limit_ms(std::max<std::int64_t>(1, limit.due_unix_ms - on.now));
-      message.set_run_deadline_unix_ms(on.now + message.run_limit_ms());
     }
   }
   emit_task(on, event_name::task_leased, id, status, {.wait_ms = on.now - status.queued_unix_ms()});

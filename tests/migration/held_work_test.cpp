@@ -23,6 +23,9 @@ const std::string external_input =
     R"(parameters { name: "in" type: TYPE_STRING external: FINGERPRINT_CONTENT default_value: '"/in"' })" +
     function_step;
 
+const std::string sub_plan_with_arguments = R"(steps { name: "outer" task { payload: '{"n":1}' } sub_plan { document {
+    parameters { name: "n" type: TYPE_INTEGER } steps { name: "a" task { type: "f" } } } } })";
+
 std::string in_sub_plan(const std::string& steps) {
   return R"(steps { name: "outer" sub_plan { document { )" + steps + " } } }";
 }
@@ -105,6 +108,8 @@ TEST_CASE("an old plan is held exactly if one of its steps could differ, and run
       {no_edition, computed_items, true},
       {no_edition, in_sub_plan(templated_command), true},
       {no_edition, in_sub_plan(in_sub_plan(templated_command)), true},
+      {no_edition, sub_plan_with_arguments, true},
+      {edition_2027, sub_plan_with_arguments, false},
       {edition_2027, templated_command, false},
       {edition_2027, computed_items, false},
       {edition_2027, external_input, true},

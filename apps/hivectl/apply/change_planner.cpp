@@ -8,7 +8,9 @@
 #include "apps/hivectl/definitions/definition_commands.hpp"
 #include "apps/hivectl/limits/limit_settings.hpp"
 #include "apps/hivectl/output/advice.hpp"
+#include "base/message_parts.hpp"
 #include "core/queries/dropped_settings.hpp"
+#include "core/queries/request_defaults.hpp"
 #include "core/queries/unset_limit.hpp"
 #include "core/schedules/scheduled_call.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -52,8 +54,11 @@ Settings settings_only(Settings settings) {
 /// A schedule as the node stores it, but without its set, a trace and the defaults of retries and timeouts.
 v1::ScheduleSpec comparable_spec(v1::ScheduleSpec spec) {
   spec.clear_apply_set();
+  // The node's fallback attempts depend on its settings.
+  for_each_part<v1::TaskSpec>(spec, [](v1::TaskSpec& task) { task.mutable_retry()->clear_fallback_attempts(); });
   if (!spec.has_task()) return spec;
   v1::TaskSpec& task = *spec.mutable_task();
+  core::apply_request_defaults(task, /*fallback_attempts=*/0);
   const v1::TaskSpec asked = task;
   if (!core::normalize_spec(task, {}, {})) task = asked;  // the node reports what is wrong
   *task.mutable_retry() = asked.retry();
