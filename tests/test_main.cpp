@@ -8,7 +8,6 @@
 #include <iostream>
 #include <set>
 
-#include "core/tables/assertion.hpp"
 #include "tests/skip.hpp"
 
 namespace {
@@ -62,7 +61,6 @@ std::optional<std::filesystem::path> test_data_or_skip(const std::string& name) 
 }  // namespace hive::test
 
 int main(int argc, char** argv) {
-  hive::core::asserts_at_every_level = true;
   Catch::Session session;
   // Catch2 2 returns the number of failed assertions, which could equal the status of a skip.
   if (session.run(argc, argv) != 0) return EXIT_FAILURE;

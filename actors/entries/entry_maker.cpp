@@ -217,7 +217,7 @@ v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_ses
   const auto place = static_cast<std::uint32_t>(made.result.commands);
   const auto& freed = made.result.effects.freed_slots;
   const std::size_t freed_before = freed.size();
-  made.budget.assign(command, machine_.rules());
+  made.budget.assign(command);
   command.set_is_space_short(made.refuses_work || uses_up_space(made));
   v1::Outcome outcome = machine_.execute(command, made.tables, made.result);
   made.budget.count(machine_.rules());

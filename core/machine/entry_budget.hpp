@@ -12,8 +12,8 @@ namespace hive::core {
 /// together, the others get a small one. The leader writes that decision into each command, so all members agree.
 class entry_budget {
  public:
-  /// Call before `rules` applies the command. A tick keeps its budget, because it does what the others have left.
-  void assign(v1::Command& command, const machine& rules) const {
+  /// Call before the command is applied. A tick keeps its budget, because it does what the others have left.
+  void assign(v1::Command& command) const {
     command.set_has_small_budget(rows_ >= command_budget_rows && !command.has_tick());
   }
   /// Call after `rules` has applied a command. Small commands are free, however many there are.

@@ -3,6 +3,9 @@
 #include <cstdint>
 #include <string_view>
 
+#include "core/tables/keys.hpp"
+#include "core/tables/table.hpp"
+
 /// The random number that tells one cluster's data from another's. A standalone node has one too. It is a replicated
 /// row, which the first raise of the rules level writes. A restore or recovery draws its lower half again, so a copy
 /// differs from its source but can be recognized as related.

@@ -11,7 +11,7 @@
 #include "tests/actors/poison.hpp"
 #include "tests/core/model/command_generator.hpp"
 #include "tests/core/model/task_model.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive {
@@ -403,7 +403,7 @@ TEST_CASE("a follower has the tables of its leader, and free slots are those tha
     for (int i = 0; i < 120; ++i) {
       if (one.maker->has_room() && (one.flight.empty() || random.is_one_in(2))) {
         auto command = generator.next();
-        test::set_edition(command);
+        test::set_plan_flags(command);
         one.now_ms = std::max(one.now_ms, command.time_unix_ms());
         one.propose({command});
       } else if (random.is_one_in(16)) {
@@ -433,7 +433,7 @@ TEST_CASE("free slots of a node alone are those that the tables leave, also when
     test::command_generator generator{random, model, true, true};
     for (int i = 0; i < 60; ++i) {
       auto command = generator.next();
-      test::set_edition(command);
+      test::set_plan_flags(command);
       one.now_ms = std::max(one.now_ms, command.time_unix_ms());
       const bool fails = random.is_one_in(8);
       one.write_alone(command, fails);

@@ -1,6 +1,6 @@
 // What happens to requests that are under way when the node stops.
 #include "tests/actors/fixture.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive {
 namespace {
@@ -9,7 +9,7 @@ namespace {
 v1::CreatePlanRequest large_plan() {
   constexpr int steps = 1'500;
   v1::CreatePlanRequest request;
-  test::set_edition(*request.mutable_document());
+  test::set_plan_flags(*request.mutable_document());
   for (int i = 0; i < steps; ++i) {
     auto& step = *request.mutable_document()->add_steps();
     step.set_name("s" + std::to_string(i));

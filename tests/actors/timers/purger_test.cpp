@@ -3,7 +3,7 @@
 #include "core/records/event_rows.hpp"
 #include "core/tables/keys.hpp"
 #include "tests/actors/fixture.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive {
 namespace {
@@ -41,7 +41,7 @@ struct purger_fixture : test::node_fixture {
   }
   std::uint64_t create_plan(int steps) {
     v1::CreatePlanRequest request;
-    test::set_edition(*request.mutable_document());
+    test::set_plan_flags(*request.mutable_document());
     for (int i = 0; i < steps; ++i) {
       auto& step = *request.mutable_document()->add_steps();
       step.set_name("s" + std::to_string(i));

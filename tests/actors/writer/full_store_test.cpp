@@ -1,6 +1,6 @@
 // A node over the real LMDB store, with a map so small that it fills up.
 #include "tests/actors/fixture.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/temporary_folder.hpp"
 
@@ -80,7 +80,7 @@ TEST_CASE_METHOD(full_store_fixture, "a full store refuses new work, lets work e
 
   // Other new work is refused as well.
   v1::CreatePlanRequest plan;
-  test::set_edition(*plan.mutable_document());
+  test::set_plan_flags(*plan.mutable_document());
   auto& step = *plan.mutable_document()->add_steps();
   step.set_name("only");
   step.mutable_task()->set_type("noop");
@@ -131,7 +131,7 @@ TEST_CASE_METHOD(full_store_fixture, "a full store takes only the signals that a
   awaited.set_count(1);
   REQUIRE(is_ok(report(worker, suspension).value().items(0).status()));
   v1::CreatePlanRequest gate;
-  test::set_edition(*gate.mutable_document());
+  test::set_plan_flags(*gate.mutable_document());
   auto& step = *gate.mutable_document()->add_steps();
   step.set_name("gate");
   step.mutable_wait()->set_signal("paid");

@@ -6,7 +6,7 @@
 #include "core/state/rules_level.hpp"
 #include "core/time/timer_rules.hpp"
 #include "tests/actors/writer/writing_node.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/scenario_files.hpp"
 
 namespace hive {
@@ -128,7 +128,7 @@ TEST_CASE_METHOD(writer_fixture, "workers take turns when an entry has no room f
 TEST_CASE_METHOD(writer_fixture, "the names of inputs count to the size of an assignment") {
   begin();
   v1::CreatePlanRequest plan;
-  test::set_edition(*plan.mutable_document());
+  test::set_plan_flags(*plan.mutable_document());
   v1::PlanStepSpec each;
   for (int i = 0; i < 900; ++i) {
     each.add_needs(std::string(100, 'n') + std::to_string(i));

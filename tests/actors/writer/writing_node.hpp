@@ -3,7 +3,7 @@
 #include "actors/context/peer_network.hpp"
 #include "tests/actors/fixture.hpp"
 #include "tests/actors/poison.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/temporary_folder.hpp"
 
 namespace hive::test {
@@ -18,7 +18,7 @@ class no_network final : public peer_network {
 /// Each step needs the one before it.
 inline v1::CreatePlanRequest chain_of(const std::vector<std::string>& names) {
   v1::CreatePlanRequest plan;
-  set_edition(*plan.mutable_document());
+  set_plan_flags(*plan.mutable_document());
   for (std::size_t i = 0; i < names.size(); ++i) {
     auto& step = *plan.mutable_document()->add_steps();
     step.set_name(names[i]);

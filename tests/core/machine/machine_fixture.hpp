@@ -9,7 +9,7 @@
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive::core {
 
@@ -27,7 +27,7 @@ class machine_fixture {
 
   v1::Outcome apply(v1::Command command) {
     command.set_time_unix_ms(now);
-    test::set_edition(command, rules.rules_level() >= level_23);
+    test::set_plan_flags(command, rules.rules_level() >= level_23);
     log.push_back(command);
     out.clear();
     return rules.apply(command, tables, out);

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/core/plans/random_plan.hpp"
 
 using namespace hive;

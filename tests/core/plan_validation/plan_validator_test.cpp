@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/plan_validation/expression_names.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 using namespace hive;
 using namespace hive::core;

@@ -14,7 +14,7 @@
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive::core {
 

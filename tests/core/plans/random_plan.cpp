@@ -2,7 +2,7 @@
 
 #include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/plan_validator.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive::test {
 namespace {
@@ -262,7 +262,7 @@ void random_plan::add_edition(random_source& random) {
 
 v1::PlanDocument random_plan::document() const {
   v1::PlanDocument made;
-  set_edition(made, has_edition);
+  set_plan_flags(made, has_edition);
   made.set_name("p");
   made.set_failure_policy(policy);
   made.set_max_parallel(max_parallel);

@@ -17,7 +17,7 @@
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
 #include "hive/v1/plan.pb.h"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive::core {
 namespace {
@@ -256,7 +256,7 @@ class player {
     if (!google::protobuf::TextFormat::ParseFromString(text, &command))
       throw std::runtime_error("this is not a command: " + text);
     complete_ids(command);
-    test::set_edition(command);
+    test::set_plan_flags(command);
     command.set_time_unix_ms(now_);
     effects out;
     auto outcome = machine_.apply(command, tables_, out);

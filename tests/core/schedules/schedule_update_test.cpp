@@ -158,7 +158,7 @@ TEST_CASE("a schedule that level 19 stored keeps its values, also when it is set
   on.tables = std::move(old.tables);
   REQUIRE(on.rules.load(on.tables));
   v1::Command again = on.setting(is_plan, 9);
-  test::set_edition(again, false);
+  test::set_plan_flags(again, false);
   again.set_time_unix_ms(on.now);
   CHECK(on.rules.apply(again, on.tables, on.out).is_replay());
   on.set_queue_defaults(1, 5'000);

@@ -52,7 +52,7 @@ struct open_command {
     v1::Command command;
     v1::CreatePlan& plan = *command.mutable_create_plan();
     plan.mutable_begin()->mutable_document()->set_name("p");
-    test::set_edition(command);
+    test::set_plan_flags(command);
     plan.mutable_begin()->set_step_count(1);
     v1::PlannedStep& step = *plan.add_steps();
     step.mutable_step()->set_name("a");

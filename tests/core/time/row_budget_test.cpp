@@ -81,7 +81,7 @@ TEST_CASE("a list of cancels shares one row budget") {
   for (const std::uint64_t id : on.plans) {
     v1::Command command;
     command.mutable_cancel_task()->set_task_id(id);
-    budget.assign(command, on.rules);
+    budget.assign(command);
     on.applied(command);
     budget.count(on.rules);
     rows += on.rules.rows_written();

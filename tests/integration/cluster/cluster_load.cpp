@@ -1,5 +1,5 @@
 #include "tests/integration/cluster/cluster_load.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 #include <algorithm>
 #include <random>

@@ -5,7 +5,7 @@
 
 #include "core/state/rules_level.hpp"
 #include "replication/members/state_check.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 
 using namespace hive;

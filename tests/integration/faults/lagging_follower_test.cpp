@@ -6,7 +6,7 @@
 #include "client/calls/single_call.hpp"
 #include "client/files.hpp"
 #include "core/state/rules_level.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/integration/support/fault_folder.hpp"
 

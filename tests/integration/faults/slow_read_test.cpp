@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "tests/client/tcp_relay.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/fault_folder.hpp"
 #include "tests/integration/support/node_fixture.hpp"

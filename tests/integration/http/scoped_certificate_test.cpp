@@ -6,7 +6,7 @@
 
 #include "client/calls/single_call.hpp"
 #include "client/worker.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
 
 using namespace hive;

@@ -5,7 +5,7 @@
 #include <sstream>
 
 #include "tests/client/tcp_relay.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
 using namespace hive;

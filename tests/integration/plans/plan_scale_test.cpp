@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/lengths/sized.hpp"
 #include "tests/plan_files/edition.hpp"

@@ -3,7 +3,7 @@
 #include <csignal>
 #include <thread>
 
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/notify_socket.hpp"
 

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/shifted_clock.hpp"

@@ -8,7 +8,7 @@
 #include <random>
 #include <thread>
 
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/power_cut/power_cut.hpp"
 

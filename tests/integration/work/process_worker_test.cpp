@@ -15,7 +15,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/process_worker.hpp"
 #include "tests/integration/support/small_disk.hpp"

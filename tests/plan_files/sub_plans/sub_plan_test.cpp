@@ -3,7 +3,7 @@
 #include "core/machine/commands.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/records/record_reader.hpp"
-#include "tests/core/plans/edition.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/plan_files/sub_plans/nested_plans.hpp"
 
 using namespace hive;
