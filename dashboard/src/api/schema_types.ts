@@ -212,7 +212,7 @@ export interface components {
         };
         /** @description Something that needs an operator. */
         OperatorNotice: {
-            /** @description The subject: room, history, certificate, member, damage, backup, run, worker or node. More may be added. */
+            /** @description The subject: room, history, certificate, member, damage, backup, run, worker, upgrade or node. More may be added. */
             kind?: string;
             /** @description True if work or data is affected now, or will be soon. */
             is_urgent: boolean;
@@ -410,7 +410,7 @@ export interface components {
         RetryPolicy: {
             /**
              * Format: uint32
-             * @description The number of attempts including the first, up to 1,000. Default: 3.
+             * @description The number of attempts including the first, up to 1,000. Default: 10, or 3 for a command.
              */
             max_attempts: number;
             /**
@@ -571,11 +571,11 @@ export interface components {
             for_ms: number;
             /** @description What happens if another task already holds the key. Default: `return`. */
             on_conflict?: components["schemas"]["UniqueOnConflict"];
-            /** @description If the holder has another type, the request fails with `already_exists`, whatever `on_conflict` says. Ignored until all members run release 1.3.0 or later. */
-            is_type_checked: boolean;
-            /** @description If a signal has started the task, and it is canceled before it has taken any, it keeps its key and its signals until it is retried or purged. Ignored until all members run release 1.3.0 or later. */
+            /** @description If the holder has another type, the request fails with `already_exists`, whatever `on_conflict` says. Default: true. A stored task leaves the field out if it is false. */
+            is_type_checked?: boolean;
+            /** @description If a signal has started the task, and it is canceled before it has taken any, it keeps its key and its signals until it is retried or purged. The node sets this for every task that a signal starts. */
             keeps_signals: boolean;
-            /** @description With `waiting`: the task starts only after the key's previous holder has ended, and so does the key's next task. */
+            /** @description With `waiting`: the task starts only after the key's previous holder has ended, and so does the key's next task. The node always sets this. */
             is_serial: boolean;
         };
         /** @description The run of a schedule that a task was created for. */
@@ -624,7 +624,7 @@ export interface components {
             keeps_name: boolean;
             /** @description Output only. The node has added this input for a file in a list or in the command. */
             readonly is_derived: boolean;
-            /** @description For a step that runs a command, instead of `file`: the absolute path or the URL of an external input. The worker puts a symbolic link to it at `path`. In a plan with `has_guarded_inputs`, a single file is copied unless `is_derived`. */
+            /** @description For a step that runs a command, instead of `file`: the absolute path or the URL of an external input. The worker puts a symbolic link to it at `path`. A single file is copied unless `is_derived`. */
             external?: string;
             /** @description With `external`: how a change is noticed. Default: `metadata`. */
             fingerprint?: components["schemas"]["Fingerprint"];
@@ -655,7 +655,7 @@ export interface components {
             version?: string;
             /** @description Variables that count for the key even if the payload does not name them: HIVE_ITEM (with its position prefix), HIVE_ITEM_INDEX, HIVE_ITEM_COUNT, HIVE_STEP, HIVE_SCHEDULE and HIVE_FIRE_TIME. */
             vary: string[];
-            /** @description A hash of the function's source or declared version, at most 128 bytes. It is a part of the key. A result is stored only if the worker reports the text before the first `+`; the rest covers the uncached functions before the step. With `version`, a worker may also report none. The node drops it until all members run release 1.2.0 or later. The prefix `item:` is not a part of the hash. It stands for the cache option `item_only`: an array's items do not get the step that lists them, and their keys leave it out. */
+            /** @description A hash of the function's source or declared version, at most 128 bytes. It is a part of the key. A result is stored only if the worker reports the text before the first `+`; the rest covers the uncached functions before the step. With `version`, a worker may also report none. The prefix `item:` is not a part of the hash. It stands for the cache option `item_only`: an array's items do not get the step that lists them, and their keys leave it out. */
             source_hash?: string;
         };
         /** @description One way to run a task. */
@@ -665,7 +665,7 @@ export interface components {
                 [key: string]: string;
             };
         };
-        /** @description How long a finished task is kept, by outcome. Each time is at least 1 s. If one is not set, the task's queue decides, or else the node. Refused until all members run release 1.3.0 or later. */
+        /** @description How long a finished task is kept, by outcome. Each time is at least 1 s. If one is not set, the task's queue decides, or else the node. */
         Retention: {
             /**
              * Format: int64
@@ -786,7 +786,7 @@ export interface components {
              * @example worker-0000000000001
              */
             readonly preferred_worker_id?: string;
-            /** @description If the type is named after a function: the module of the function that the caller meant, at most 256 bytes. A worker can compare it with its own. It is no part of the idempotency hash or the cache key, and the node drops it until all members run release 1.2.0 or later. */
+            /** @description If the type is named after a function: the module of the function that the caller meant, at most 256 bytes. A worker can compare it with its own. It is no part of the idempotency hash or the cache key. */
             type_module?: string;
             /** @description Up to 16 features that the worker must declare, besides those that follow from the other fields. */
             worker_features: string[];
@@ -796,7 +796,7 @@ export interface components {
             context_labels: {
                 [key: string]: string;
             };
-            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. A task keeps its newest 1,000 such keys. */
+            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. A task keeps its newest 1,000 such keys. The node sets this for every task with both keys. */
             keeps_merged_key: boolean;
         };
         /**
@@ -1201,7 +1201,7 @@ export interface components {
             now_at?: string;
             /**
              * Format: uint32
-             * @description Replaces the assignment's `attempts_left`, because new work in the journal resets the count of failures. Not set until all members run release 1.2.0 or later.
+             * @description Replaces the assignment's `attempts_left`, because new work in the journal resets the count of failures.
              */
             attempts_left: number;
             /** @description With a warning: true if its cause does not keep the work from starting. */
@@ -1591,7 +1591,7 @@ export interface components {
             has_other_source: boolean;
             /** @description True if a need was retried after the lookup and has another outcome. The result is then not stored. */
             has_changed_needs: boolean;
-            /** @description In a plan with `has_hermetic_cache`: the variables that the step does not get, because its key does not cover them. */
+            /** @description The variables that the step does not get, because its key does not cover them. */
             withheld_variables: string[];
             /** @description An external input of the step that has no fingerprint. The result is then not stored. */
             unverified_input?: string;
@@ -3862,7 +3862,7 @@ export interface components {
             is_structured: boolean;
             /** @description The task keeps its units of concurrency limits while it waits. */
             keeps_limits: boolean;
-            /** @description The run waits for an operator when it has used up its lost workers or run timeouts, and refuses ambiguous answers. An entity keeps its state after a cancel, and is told when its version drains. Needs `is_structured` and journal level 22. Refused until all members run release 1.3.0 or later. */
+            /** @description The run waits for an operator when it has used up its lost workers or run timeouts, and refuses ambiguous answers. An entity keeps its state after a cancel, and is told when its version drains. Needs `is_structured`. */
             is_guarded: boolean;
         };
         /** @description What a worker offers. */
@@ -3915,12 +3915,12 @@ export interface components {
             grants_max: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. 23 adds persistent calls and asks, and arguments. Default: that of 1.1.0.
+             * @description The journal protocol that it implements: 23 for a worker with workflows. Leave it out otherwise.
              */
             journal_level: number;
             /** @description The version of its code, at most 64 bytes. A workflow that it begins runs only on workers of this version. */
             version?: string;
-            /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
+            /** @description The task types that it runs as workflows. They need `journal_level`. */
             workflows: components["schemas"]["WorkflowType"][];
             /** @description Up to 64 features that it implements, such as "output_globs". It gets no task that needs another one. */
             features: string[];
@@ -4382,8 +4382,8 @@ export interface components {
             repeat?: components["schemas"]["StepRepeat"];
             /** @description An expression that decides after a failed attempt whether to retry. */
             retry_condition?: string;
-            /** @description For a `finally` step: its failure fails the plan. */
-            fails_plan: boolean;
+            /** @description For a `finally` step: its failure fails the plan. Default: true, unless the document has `has_guarded_steps`. */
+            fails_plan?: boolean;
             /** @description Chooses the type, queue, priority, fairness key or worker at run time. */
             placement?: components["schemas"]["StepPlacement"];
             /** @description An expression that takes the place of `allow_failure`. It is evaluated for each item. */
@@ -4521,13 +4521,13 @@ export interface components {
             };
             /** @description Steps that run even if the cache has their result, and replace it. "*" means all. */
             no_cache: string[];
-            /** @description Shell code runs in bash and stops at its first failing command, values in it are literal, and warnings about wrong results are errors. Each sub-plan's own document decides this for its steps. */
+            /** @description The node sets this and the next three fields in every new plan. False marks a plan that was stored before 2.0. */
             is_strict: boolean;
-            /** @description Each command runs in a folder of its own, and fails if it uses an unset variable or reads truncated output. Comparing text with a number or a boolean is an error, `foreach` skips hidden files, and a step that could run without one of its needs must have a `trigger`. Sub-plans that are written in place inherit this, and others must be strict. Needs `is_strict`. */
+            /** @description Like `is_strict`. If a request sets it, an absent `fails_plan` is false. */
             has_guarded_steps: boolean;
-            /** @description A cached step gets only what its key covers. Sub-plans that are written in place inherit this. Needs `has_guarded_steps`. */
+            /** @description Like `is_strict`. */
             has_hermetic_cache: boolean;
-            /** @description A step gets a private copy of an external file that it gives a path, and small files count by their content. Only files spare a cached step after a need has run, and a step of a sub-plan depends only on the parameters that it reads. Null cannot be a part of a word in a command. Sub-plans that are written in place inherit this. Needs `has_hermetic_cache`. */
+            /** @description Like `is_strict`. Sending a stored document without this field again can change what its shell code does. */
             has_guarded_inputs: boolean;
         };
         /**
@@ -4746,7 +4746,7 @@ export interface components {
             no_cache: string[];
             /** @description The parameters that `arguments` leaves out because of their size. Read them with `with_parameters`. */
             large_arguments: components["schemas"]["LargeArgument"][];
-            /** @description True if the plan's document is strict. */
+            /** @description As in the plan's document. */
             is_strict: boolean;
             /** @description The scope of its submitter, if that had one. All work that the plan starts must lie in it. */
             scope?: components["schemas"]["TaskScope"];
@@ -5743,7 +5743,7 @@ export interface components {
             name?: string;
             /** @description The reason, for people. */
             message?: string;
-            /** @description Marks a pause that a program will end by itself. It leaves a paused schedule as it is, and any other pause replaces it. Refused until all members run release 1.3.0 or later. */
+            /** @description Marks a pause that a program will end by itself. It leaves a paused schedule as it is, and any other pause replaces it. */
             is_automatic?: boolean;
         };
         /** @description The paused schedule. */
@@ -5755,7 +5755,7 @@ export interface components {
         ResumeScheduleRequest: {
             /** @description Leave this out of the body, because the path gives it. */
             name?: string;
-            /** @description Ends only an automatic pause, and leaves any other as it is. Refused until all members run release 1.3.0 or later. */
+            /** @description Ends only an automatic pause, and leaves any other as it is. */
             is_automatic?: boolean;
         };
         /** @description The resumed schedule. */
@@ -7016,7 +7016,7 @@ export interface components {
         };
         /** @description Announces pieces before they are uploaded, and holds them for files.hold_ms. Announce all pieces of an upload in one request: if they do not all fit into the store, none takes up space. */
         WantPiecesRequest: {
-            /** @description Up to 36,000 pieces. A node of release 1.1.0 takes up to 1,000. */
+            /** @description Up to 36,000 pieces. */
             pieces?: components["schemas"]["WantedPiece"][];
         };
         /** @description The pieces that have to be uploaded. */
@@ -7344,12 +7344,12 @@ export interface components {
             grant?: components["schemas"]["ResourceGrant"];
             /**
              * Format: uint32
-             * @description How many more attempts may fail, including this one. At 1, a failure is not retried. Not set until all members run release 1.2.0 or later.
+             * @description How many more attempts may fail, including this one. At 1, a failure is not retried.
              */
             attempts_left: number;
             /**
              * Format: uint32
-             * @description 21 to 23: the highest `journal_level` that the worker and all members know. Reports must not use the fields of a higher one.
+             * @description The highest `journal_level` that the worker and the node know. Reports must not use the fields of a higher one.
              */
             journal_level: number;
             /** @description A step's key is this text, "/" and NAME#COUNT. If it is not set, the journal is of release 1.1.0's kind: the prefix is TASK/GENERATION, and entries have no digests, positions or markers. */
@@ -7429,12 +7429,12 @@ export interface components {
             grants_max?: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. 23 adds persistent calls and asks, and arguments. Default: that of 1.1.0.
+             * @description The journal protocol that it implements: 23 for a worker with workflows. Leave it out otherwise.
              */
             journal_level?: number;
             /** @description The version of its code, at most 64 bytes. A workflow that it begins runs only on workers of this version. */
             version?: string;
-            /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
+            /** @description The task types that it runs as workflows. They need `journal_level`. */
             workflows?: components["schemas"]["WorkflowType"][];
             /** @description Up to 64 features that it implements, such as "output_globs". It gets no task that needs another one. */
             features?: string[];
@@ -7520,9 +7520,9 @@ export interface components {
             content_type?: string;
             /** @description The outputs, and the files that the value refers to. All their pieces must be stored. */
             files?: components["schemas"]["NamedFile"][];
-            /** @description For a step: why its result may be wrong or go out of date, and what to do. Each plan that gets the result shows it. It is cut to 1 KiB. Over HTTP, set it only if the assignment's `journal_level` is at least 22. Below rules level 23, it is ignored unless the step is cached. */
+            /** @description For a step: why its result may be wrong or go out of date, and what to do. Each plan that gets the result shows it. It is cut to 1 KiB. */
             cache_warning?: string;
-            /** @description For a cached step: one of its `checked_inputs` that has changed. The result is then not stored. Over HTTP, set it only if the assignment's `journal_level` is at least 23. */
+            /** @description For a cached step: one of its `checked_inputs` that has changed. The result is then not stored. */
             changed_input?: string;
         };
         /** @description Reports a failure. */
@@ -7873,7 +7873,7 @@ export interface components {
             source_hash?: string;
             /**
              * Format: uint64
-             * @description With the last report of an attempt: how long it ran, rounded up. Default: the time since its first report. Over HTTP, set it only if the assignment's `journal_level` is at least 22.
+             * @description With the last report of an attempt: how long it ran, rounded up. Default: the time since its first report.
              */
             ran_ms?: number;
             /** @description Set if the function has received a step's value before the node has answered that step's end. */

@@ -1749,7 +1749,7 @@ export interface components {
         };
         /** @description Something that needs an operator. */
         OperatorNotice: {
-            /** @description The subject: room, history, certificate, member, damage, backup, run, worker or node. More may be added. */
+            /** @description The subject: room, history, certificate, member, damage, backup, run, worker, upgrade or node. More may be added. */
             kind?: string;
             /** @description True if work or data is affected now, or will be soon. */
             is_urgent: boolean;
@@ -1870,12 +1870,12 @@ export interface components {
              * Format: uint64
              * @description The size that the database can reach: the map, or less if the disk is smaller.
              */
-            storage_room_bytes?: number;
+            storage_room_bytes: number;
             /**
              * Format: uint64
              * @description New work is refused above this size, which is the room without its reserve.
              */
-            storage_limit_bytes?: number;
+            storage_limit_bytes: number;
             /** @description How far back history goes. */
             history?: components["schemas"]["HistoryDepth"];
             /**
@@ -1889,32 +1889,32 @@ export interface components {
              */
             certificate_expiry_at?: string;
             /** @description What needs an operator, the most urgent first. */
-            notices?: components["schemas"]["OperatorNotice"][];
+            notices: components["schemas"]["OperatorNotice"][];
             /**
              * Format: uint64
              * @description The number of parked functions that wait for an operator's retry or cancel.
              */
-            stalled_tasks?: number;
+            stalled_tasks: number;
             /**
              * Format: uint64
              * @description The number of tasks with a cleanup or signal that has failed for good.
              */
-            lost_work_tasks?: number;
+            lost_work_tasks: number;
             /**
              * Format: uint64
              * @description The number of handlers that still run after their grace period.
              */
-            hung_handlers?: number;
+            hung_handlers: number;
             /**
              * Format: uint64
              * @description The part of `slots_used` that hung handlers occupy.
              */
-            slots_hung?: number;
+            slots_hung: number;
             /**
              * Format: uint32
              * @description The number of workers that are alive but can start nothing.
              */
-            workers_blocked?: number;
+            workers_blocked: number;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -1947,7 +1947,7 @@ export interface components {
         RetryPolicy: {
             /**
              * Format: uint32
-             * @description The number of attempts including the first, up to 1,000. Default: 3.
+             * @description The number of attempts including the first, up to 1,000. Default: 10, or 3 for a command.
              */
             max_attempts?: number;
             /**
@@ -2108,11 +2108,11 @@ export interface components {
             for_ms?: number;
             /** @description What happens if another task already holds the key. Default: `return`. */
             on_conflict?: components["schemas"]["UniqueOnConflict"];
-            /** @description If the holder has another type, the request fails with `already_exists`, whatever `on_conflict` says. Ignored until all members run release 1.3.0 or later. */
+            /** @description If the holder has another type, the request fails with `already_exists`, whatever `on_conflict` says. Default: true. A stored task leaves the field out if it is false. */
             is_type_checked?: boolean;
-            /** @description If a signal has started the task, and it is canceled before it has taken any, it keeps its key and its signals until it is retried or purged. Ignored until all members run release 1.3.0 or later. */
+            /** @description If a signal has started the task, and it is canceled before it has taken any, it keeps its key and its signals until it is retried or purged. The node sets this for every task that a signal starts. */
             keeps_signals?: boolean;
-            /** @description With `waiting`: the task starts only after the key's previous holder has ended, and so does the key's next task. */
+            /** @description With `waiting`: the task starts only after the key's previous holder has ended, and so does the key's next task. The node always sets this. */
             is_serial?: boolean;
         };
         /** @description The run of a schedule that a task was created for. */
@@ -2161,7 +2161,7 @@ export interface components {
             keeps_name?: boolean;
             /** @description Output only. The node has added this input for a file in a list or in the command. */
             readonly is_derived?: boolean;
-            /** @description For a step that runs a command, instead of `file`: the absolute path or the URL of an external input. The worker puts a symbolic link to it at `path`. In a plan with `has_guarded_inputs`, a single file is copied unless `is_derived`. */
+            /** @description For a step that runs a command, instead of `file`: the absolute path or the URL of an external input. The worker puts a symbolic link to it at `path`. A single file is copied unless `is_derived`. */
             external?: string;
             /** @description With `external`: how a change is noticed. Default: `metadata`. */
             fingerprint?: components["schemas"]["Fingerprint"];
@@ -2192,7 +2192,7 @@ export interface components {
             version?: string;
             /** @description Variables that count for the key even if the payload does not name them: HIVE_ITEM (with its position prefix), HIVE_ITEM_INDEX, HIVE_ITEM_COUNT, HIVE_STEP, HIVE_SCHEDULE and HIVE_FIRE_TIME. */
             vary?: string[];
-            /** @description A hash of the function's source or declared version, at most 128 bytes. It is a part of the key. A result is stored only if the worker reports the text before the first `+`; the rest covers the uncached functions before the step. With `version`, a worker may also report none. The node drops it until all members run release 1.2.0 or later. The prefix `item:` is not a part of the hash. It stands for the cache option `item_only`: an array's items do not get the step that lists them, and their keys leave it out. */
+            /** @description A hash of the function's source or declared version, at most 128 bytes. It is a part of the key. A result is stored only if the worker reports the text before the first `+`; the rest covers the uncached functions before the step. With `version`, a worker may also report none. The prefix `item:` is not a part of the hash. It stands for the cache option `item_only`: an array's items do not get the step that lists them, and their keys leave it out. */
             source_hash?: string;
         };
         /** @description One way to run a task. */
@@ -2202,7 +2202,7 @@ export interface components {
                 [key: string]: string;
             };
         };
-        /** @description How long a finished task is kept, by outcome. Each time is at least 1 s. If one is not set, the task's queue decides, or else the node. Refused until all members run release 1.3.0 or later. */
+        /** @description How long a finished task is kept, by outcome. Each time is at least 1 s. If one is not set, the task's queue decides, or else the node. */
         Retention: {
             /**
              * Format: int64
@@ -2323,7 +2323,7 @@ export interface components {
              * @example worker-0000000000001
              */
             readonly preferred_worker_id?: string;
-            /** @description If the type is named after a function: the module of the function that the caller meant, at most 256 bytes. A worker can compare it with its own. It is no part of the idempotency hash or the cache key, and the node drops it until all members run release 1.2.0 or later. */
+            /** @description If the type is named after a function: the module of the function that the caller meant, at most 256 bytes. A worker can compare it with its own. It is no part of the idempotency hash or the cache key. */
             type_module?: string;
             /** @description Up to 16 features that the worker must declare, besides those that follow from the other fields. */
             worker_features?: string[];
@@ -2333,7 +2333,7 @@ export interface components {
             context_labels?: {
                 [key: string]: string;
             };
-            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. A task keeps its newest 1,000 such keys. */
+            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. A task keeps its newest 1,000 such keys. The node sets this for every task with both keys. */
             keeps_merged_key?: boolean;
             /** @description Internal. External inputs that the task gets, with their fingerprints. An assignment has them all. A stored spec has those whose paths its templates have edited, because its other fields no longer name them. */
             checked_inputs?: string;
@@ -2706,7 +2706,7 @@ export interface components {
             /** @description Set if the entry undoes earlier ones. */
             undo?: components["schemas"]["JournalUndo"];
             /** @description For a step, a call or an ask that is not delivered yet: its task is parked while it is being retried. */
-            is_persistent?: boolean;
+            is_persistent: boolean;
             /**
              * @description For an ask: the task that got the request.
              * @example task-0000000000001
@@ -2715,16 +2715,16 @@ export interface components {
             /** @description For an approval in a GetJournal response: names exactly this question, also after a restart or retry. */
             id?: string;
             /** @description For a marker: it holds values for replays, such as defaults, and is no `changed`. */
-            is_memo?: boolean;
+            is_memo: boolean;
             /** @description For a step: its arguments, as JSON. The answer to a record leaves them out. */
             arguments?: unknown;
             /**
              * Format: uint32
              * @description For a step: how many of its tries have timed out.
              */
-            timed_out_tries?: number;
+            timed_out_tries: number;
             /** @description For a step: an operator has set its outcome. Its value has not been checked against the step's type. */
-            is_resolved?: boolean;
+            is_resolved: boolean;
         };
         /** @description The answer to a JournalRecord. */
         JournalAnswer: {
@@ -2751,7 +2751,7 @@ export interface components {
             now_at?: string;
             /**
              * Format: uint32
-             * @description Replaces the assignment's `attempts_left`, because new work in the journal resets the count of failures. Not set until all members run release 1.2.0 or later.
+             * @description Replaces the assignment's `attempts_left`, because new work in the journal resets the count of failures.
              */
             attempts_left: number;
             /** @description With a warning: true if its cause does not keep the work from starting. */
@@ -3119,7 +3119,7 @@ export interface components {
              * Format: uint32
              * @description The number of steps that have timed out too often, and get no further try until an operator retries the task.
              */
-            stalled_steps?: number;
+            stalled_steps: number;
             /**
              * Format: uint32
              * @description Internal. As in JournalPage.
@@ -3171,7 +3171,7 @@ export interface components {
             /** @description The parent has canceled the child. */
             is_withdrawn: boolean;
             /** @description Until the child ends: retryable errors do not use up its attempts, unless it is a workflow. */
-            is_persistent?: boolean;
+            is_persistent: boolean;
             /**
              * Format: uint32
              * @description Internal. With `is_persistent`: how many have timed out or crashed.
@@ -3212,8 +3212,8 @@ export interface components {
             has_other_source: boolean;
             /** @description True if a need was retried after the lookup and has another outcome. The result is then not stored. */
             has_changed_needs: boolean;
-            /** @description In a plan with `has_hermetic_cache`: the variables that the step does not get, because its key does not cover them. */
-            withheld_variables?: string[];
+            /** @description The variables that the step does not get, because its key does not cover them. */
+            withheld_variables: string[];
             /** @description An external input of the step that has no fingerprint. The result is then not stored. */
             unverified_input?: string;
             /** @description An external input that had changed when the command ended. The result is then not stored. */
@@ -3297,7 +3297,7 @@ export interface components {
             /** @description Internal. An attempt ended without a report, so it may have used its step keys. */
             has_lost_attempt?: boolean;
             /** @description The run waits for an operator instead of losing work; see WorkflowType. */
-            is_guarded?: boolean;
+            is_guarded: boolean;
             /** @description Internal. The latest attempt was told that its version is draining. */
             knows_of_drain?: boolean;
         };
@@ -3663,7 +3663,7 @@ export interface components {
             grant?: components["schemas"]["ResourceGrant"];
             /** @description What the latest attempt used, if its worker measured it. */
             usage?: components["schemas"]["ResourceUsage"];
-            /** @description Internal. Set for a task inside a sub-plan or a durable call, from rules level 21. */
+            /** @description Internal. Set for a task inside a sub-plan or a durable call. */
             family?: components["schemas"]["FamilyPlace"];
             /** @description How a workflow runs, and which workers can continue it. */
             run?: components["schemas"]["RunOptions"];
@@ -3684,9 +3684,9 @@ export interface components {
             /** @description The latest try of a workflow's step that failed and was to be repeated. */
             failed_try?: components["schemas"]["PastAttempt"];
             /** @description True during the backoff of a failed attempt, or of a suspended workflow's step. */
-            is_retrying?: boolean;
+            is_retrying: boolean;
             /** @description The step's warnings that `cache` does not hold, and those from the task's plan or sub-plan, or from a reused step. */
-            cache_warnings?: components["schemas"]["CacheWarning"][];
+            cache_warnings: components["schemas"]["CacheWarning"][];
             /**
              * Format: uint32
              * @description Internal. The task has blocked a worker's process, so its attempts up to this number run without other tasks.
@@ -3925,12 +3925,12 @@ export interface components {
              * Format: uint64
              * @description With `with_retried`: how many of the tasks have not ended yet.
              */
-            retrying?: number;
+            retrying: number;
             /**
              * Format: uint64
              * @description With `with_retried`: how many of the tasks have completed since.
              */
-            recovered?: number;
+            recovered: number;
         };
         /** @description A page of tasks. The node examines at most 100,000 tasks for a page, so even an empty page can have a successor. */
         ListTasksResponse: {
@@ -4426,12 +4426,12 @@ export interface components {
              */
             stream_bytes: number;
             /** @description As in an assignment. Set only in the first page of a GetJournal response. */
-            is_guarded?: boolean;
+            is_guarded: boolean;
             /**
              * Format: uint32
              * @description The lowest number of a failed undo that a retry has removed although work had followed it. The function repeats that undo before it asks for the entries with this position or a higher one.
              */
-            repeated_undo_number?: number;
+            repeated_undo_number: number;
         };
         /** @description A page of a task's journal. */
         GetJournalResponse: {
@@ -5600,12 +5600,12 @@ export interface components {
              */
             longest_run_ms: number;
             /** @description True if its tasks wait much longer for a worker than in the baseline. */
-            waits_longer?: boolean;
+            waits_longer: boolean;
             /**
              * Format: int64
              * @description If it ran steadily and has stopped: the time since its last attempt.
              */
-            stopped_ms?: number;
+            stopped_ms: number;
         };
         /** @description The task types that have had attempts in the last day, or have tasks that wait for a retry. */
         GetTypeStatsResponse: {
@@ -5630,7 +5630,7 @@ export interface components {
             is_structured?: boolean;
             /** @description The task keeps its units of concurrency limits while it waits. */
             keeps_limits?: boolean;
-            /** @description The run waits for an operator when it has used up its lost workers or run timeouts, and refuses ambiguous answers. An entity keeps its state after a cancel, and is told when its version drains. Needs `is_structured` and journal level 22. Refused until all members run release 1.3.0 or later. */
+            /** @description The run waits for an operator when it has used up its lost workers or run timeouts, and refuses ambiguous answers. An entity keeps its state after a cancel, and is told when its version drains. Needs `is_structured`. */
             is_guarded?: boolean;
         };
         /** @description What a worker offers. */
@@ -5683,12 +5683,12 @@ export interface components {
             grants_max?: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. 23 adds persistent calls and asks, and arguments. Default: that of 1.1.0.
+             * @description The journal protocol that it implements: 23 for a worker with workflows. Leave it out otherwise.
              */
             journal_level?: number;
             /** @description The version of its code, at most 64 bytes. A workflow that it begins runs only on workers of this version. */
             version?: string;
-            /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
+            /** @description The task types that it runs as workflows. They need `journal_level`. */
             workflows?: components["schemas"]["WorkflowType"][];
             /** @description Up to 64 features that it implements, such as "output_globs". It gets no task that needs another one. */
             features?: string[];
@@ -5820,9 +5820,9 @@ export interface components {
             /** @description With `scope`: who registered it, such as "token thumbnails". */
             owner?: string;
             /** @description Live: all its hung handlers. Those that keep a slot are also in `hung`. */
-            hung_handlers?: components["schemas"]["HungHandler"][];
+            hung_handlers: components["schemas"]["HungHandler"][];
             /** @description Live: it is alive but can start nothing, so it gets no new tasks. */
-            is_blocked?: boolean;
+            is_blocked: boolean;
         };
         /** @description The registered worker. */
         RegisterWorkerResponse: {
@@ -5841,7 +5841,7 @@ export interface components {
              */
             grace_ms: number;
             /** @description Likely mistakes, such as a queue's name that looks like a pattern. */
-            warnings?: string[];
+            warnings: string[];
         };
         /** @description Keeps a worker and its leases alive. */
         HeartbeatRequest: {
@@ -6176,7 +6176,7 @@ export interface components {
             repeat?: components["schemas"]["StepRepeat"];
             /** @description An expression that decides after a failed attempt whether to retry. */
             retry_condition?: string;
-            /** @description For a `finally` step: its failure fails the plan. */
+            /** @description For a `finally` step: its failure fails the plan. Default: true, unless the document has `has_guarded_steps`. */
             fails_plan?: boolean;
             /** @description Chooses the type, queue, priority, fairness key or worker at run time. */
             placement?: components["schemas"]["StepPlacement"];
@@ -6315,13 +6315,13 @@ export interface components {
             };
             /** @description Steps that run even if the cache has their result, and replace it. "*" means all. */
             no_cache?: string[];
-            /** @description Shell code runs in bash and stops at its first failing command, values in it are literal, and warnings about wrong results are errors. Each sub-plan's own document decides this for its steps. */
+            /** @description The node sets this and the next three fields in every new plan. False marks a plan that was stored before 2.0. */
             is_strict?: boolean;
-            /** @description Each command runs in a folder of its own, and fails if it uses an unset variable or reads truncated output. Comparing text with a number or a boolean is an error, `foreach` skips hidden files, and a step that could run without one of its needs must have a `trigger`. Sub-plans that are written in place inherit this, and others must be strict. Needs `is_strict`. */
+            /** @description Like `is_strict`. If a request sets it, an absent `fails_plan` is false. */
             has_guarded_steps?: boolean;
-            /** @description A cached step gets only what its key covers. Sub-plans that are written in place inherit this. Needs `has_guarded_steps`. */
+            /** @description Like `is_strict`. */
             has_hermetic_cache?: boolean;
-            /** @description A step gets a private copy of an external file that it gives a path, and small files count by their content. Only files spare a cached step after a need has run, and a step of a sub-plan depends only on the parameters that it reads. Null cannot be a part of a word in a command. Sub-plans that are written in place inherit this. Needs `has_hermetic_cache`. */
+            /** @description Like `is_strict`. Sending a stored document without this field again can change what its shell code does. */
             has_guarded_inputs?: boolean;
         };
         /**
@@ -6554,20 +6554,20 @@ export interface components {
             no_cache: string[];
             /** @description The parameters that `arguments` leaves out because of their size. Read them with `with_parameters`. */
             large_arguments: components["schemas"]["LargeArgument"][];
-            /** @description True if the plan's document is strict. */
+            /** @description As in the plan's document. */
             is_strict: boolean;
             /** @description Internal. For a rerun of a sub-plan: what its keys cover of the enclosing plans. */
             outer_side_effects?: unknown;
             /** @description The scope of its submitter, if that had one. All work that the plan starts must lie in it. */
             scope?: components["schemas"]["TaskScope"];
             /** @description As in the plan's document. */
-            has_guarded_steps?: boolean;
+            has_guarded_steps: boolean;
             /** @description As in the plan's document. */
-            has_hermetic_cache?: boolean;
+            has_hermetic_cache: boolean;
             /** @description Internal. For a rerun of a sub-plan: the `needed_runs` of the calling step. */
             outer_runs?: unknown;
             /** @description As in the plan's document. */
-            has_guarded_inputs?: boolean;
+            has_guarded_inputs: boolean;
         };
         /**
          * @description The state of a plan. The final states are completed, failed and canceled.
@@ -6733,7 +6733,7 @@ export interface components {
             /** @description Internal. Set if the plan, or one above it, has external inputs. */
             fingerprints?: components["schemas"]["PlanFingerprints"];
             /** @description From the steps that have ended, with their items and sub-plans: one for each step name and cause, and at most 10. */
-            cache_warnings?: components["schemas"]["CacheWarning"][];
+            cache_warnings: components["schemas"]["CacheWarning"][];
         };
         /** @description A workflow: steps with dependencies, which run as one. */
         Plan: {
@@ -6921,22 +6921,22 @@ export interface components {
              * Format: uint32
              * @description How many a worker has completed.
              */
-            ran?: number;
+            ran: number;
             /**
              * Format: uint32
              * @description How many took their result from the cache.
              */
-            cached?: number;
+            cached: number;
             /**
              * Format: uint32
              * @description How many a rerun took from the earlier plan.
              */
-            reused?: number;
+            reused: number;
             /**
              * Format: uint32
              * @description How many have failed.
              */
-            failed?: number;
+            failed: number;
         };
         /** @description A plan with a page of its steps. */
         GetPlanStatusResponse: {
@@ -6954,9 +6954,9 @@ export interface components {
             /** @description With `with_parameters`: the parameters that the plan declares. */
             parameters: components["schemas"]["PlanParameter"][];
             /** @description With `with_work`: an entry for each step that has such tasks, or for each of its items if those have names. */
-            work?: components["schemas"]["WorkCount"][];
+            work: components["schemas"]["WorkCount"][];
             /** @description The count stopped at 100,000 tasks or 10,000 entries. */
-            is_work_partial?: boolean;
+            is_work_partial: boolean;
         };
         /** @description Reads a page of plans. Time bounds are exclusive, and an age counts back from each page's request. */
         ListPlansRequest: {
@@ -7232,7 +7232,7 @@ export interface components {
              */
             unknown_count: number;
             /** @description Those of `warnings` that a correct rerun gets too, such as its use of earlier uploads. */
-            advice?: string[];
+            advice: string[];
         };
         /**
          * @description What to do with a plan.
@@ -7478,7 +7478,7 @@ export interface components {
             /** @description The scope of the caller who set it, if that had one. All its runs must lie in it. */
             scope?: components["schemas"]["TaskScope"];
             /** @description True if its pause was made with `is_automatic`. */
-            is_paused_automatically?: boolean;
+            is_paused_automatically: boolean;
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -7601,7 +7601,7 @@ export interface components {
             name?: string;
             /** @description The reason, for people. */
             message?: string;
-            /** @description Marks a pause that a program will end by itself. It leaves a paused schedule as it is, and any other pause replaces it. Refused until all members run release 1.3.0 or later. */
+            /** @description Marks a pause that a program will end by itself. It leaves a paused schedule as it is, and any other pause replaces it. */
             is_automatic?: boolean;
         };
         /** @description The paused schedule. */
@@ -7613,7 +7613,7 @@ export interface components {
         ResumeScheduleRequest: {
             /** @description Leave this out of the body, because the path gives it. */
             name?: string;
-            /** @description Ends only an automatic pause, and leaves any other as it is. Refused until all members run release 1.3.0 or later. */
+            /** @description Ends only an automatic pause, and leaves any other as it is. */
             is_automatic?: boolean;
         };
         /** @description The resumed schedule. */
@@ -8616,21 +8616,21 @@ export interface components {
              */
             rules_level_max: number;
             /** @description True if it has found a damaged row on its disk, and has stopped replicating. */
-            is_damaged?: boolean;
+            is_damaged: boolean;
             /** @description True if it needs a snapshot, and its disk has no room for one. */
-            lacks_snapshot_room?: boolean;
+            lacks_snapshot_room: boolean;
             /**
              * Format: uint64
              * @description Only from the leader: the size of the snapshot that it is fetching, if any.
              */
-            snapshot_bytes?: number;
+            snapshot_bytes: number;
             /**
              * Format: uint64
              * @description Only from the leader: how much of that snapshot has been sent.
              */
-            snapshot_bytes_sent?: number;
+            snapshot_bytes_sent: number;
             /** @description True if another member has reported that its storage is full. */
-            is_storage_full?: boolean;
+            is_storage_full: boolean;
             /**
              * Format: date-time
              * @description When another member's certificate or its CA expires, if it has reported that.
@@ -8874,7 +8874,7 @@ export interface components {
         };
         /** @description Announces pieces before they are uploaded, and holds them for files.hold_ms. Announce all pieces of an upload in one request: if they do not all fit into the store, none takes up space. */
         WantPiecesRequest: {
-            /** @description Up to 36,000 pieces. A node of release 1.1.0 takes up to 1,000. */
+            /** @description Up to 36,000 pieces. */
             pieces?: components["schemas"]["WantedPiece"][];
         };
         /** @description The pieces that have to be uploaded. */
@@ -9166,11 +9166,6 @@ export interface components {
             session: number;
             /** @description What to run, with the payload. */
             spec: components["schemas"]["TaskSpec"];
-            /**
-             * Format: date-time
-             * @description Internal. `run_limit_ms` as a time on the node's clock, for workers of release 0.1.0.
-             */
-            run_deadline_at?: string;
             /** @description For a step: the results of the steps that it needs. */
             inputs: components["schemas"]["StepInput"][];
             /** @description For a step: its name. */
@@ -9209,12 +9204,12 @@ export interface components {
             grant?: components["schemas"]["ResourceGrant"];
             /**
              * Format: uint32
-             * @description How many more attempts may fail, including this one. At 1, a failure is not retried. Not set until all members run release 1.2.0 or later.
+             * @description How many more attempts may fail, including this one. At 1, a failure is not retried.
              */
             attempts_left: number;
             /**
              * Format: uint32
-             * @description 21 to 23: the highest `journal_level` that the worker and all members know. Reports must not use the fields of a higher one.
+             * @description The highest `journal_level` that the worker and the node know. Reports must not use the fields of a higher one.
              */
             journal_level: number;
             /** @description A step's key is this text, "/" and NAME#COUNT. If it is not set, the journal is of release 1.1.0's kind: the prefix is TASK/GENERATION, and entries have no digests, positions or markers. */
@@ -9222,18 +9217,18 @@ export interface components {
             /** @description The run's option of that name; see WorkflowType. */
             is_structured: boolean;
             /** @description The run's option of that name; see WorkflowType. */
-            is_guarded?: boolean;
+            is_guarded: boolean;
             /** @description For a guarded run: its version is draining, so an entity should restart when idle. */
-            is_version_draining?: boolean;
+            is_version_draining: boolean;
             /**
              * Format: uint32
              * @description From journal level 22: how many attempts have failed since the last recorded work.
              */
-            failures?: number;
+            failures: number;
             /** @description True if the node has replaced the payload's markers. Whatever still looks like a marker is then data. */
             is_payload_resolved?: boolean;
             /** @description For a cached step: variables such as HIVE_ITEM_INDEX that its key does not cover. Keep their values from the task. */
-            withheld_variables?: string[];
+            withheld_variables: string[];
         };
         /**
          * @description A worker that runs tasks over HTTP. Without `slots`, it has one.
@@ -9294,12 +9289,12 @@ export interface components {
             grants_max?: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. 23 adds persistent calls and asks, and arguments. Default: that of 1.1.0.
+             * @description The journal protocol that it implements: 23 for a worker with workflows. Leave it out otherwise.
              */
             journal_level?: number;
             /** @description The version of its code, at most 64 bytes. A workflow that it begins runs only on workers of this version. */
             version?: string;
-            /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
+            /** @description The task types that it runs as workflows. They need `journal_level`. */
             workflows?: components["schemas"]["WorkflowType"][];
             /** @description Up to 64 features that it implements, such as "output_globs". It gets no task that needs another one. */
             features?: string[];
@@ -9385,9 +9380,9 @@ export interface components {
             content_type?: string;
             /** @description The outputs, and the files that the value refers to. All their pieces must be stored. */
             files?: components["schemas"]["NamedFile"][];
-            /** @description For a step: why its result may be wrong or go out of date, and what to do. Each plan that gets the result shows it. It is cut to 1 KiB. Over HTTP, set it only if the assignment's `journal_level` is at least 22. Below rules level 23, it is ignored unless the step is cached. */
+            /** @description For a step: why its result may be wrong or go out of date, and what to do. Each plan that gets the result shows it. It is cut to 1 KiB. */
             cache_warning?: string;
-            /** @description For a cached step: one of its `checked_inputs` that has changed. The result is then not stored. Over HTTP, set it only if the assignment's `journal_level` is at least 23. */
+            /** @description For a cached step: one of its `checked_inputs` that has changed. The result is then not stored. */
             changed_input?: string;
         };
         /** @description Reports a failure. */
@@ -9738,7 +9733,7 @@ export interface components {
             source_hash?: string;
             /**
              * Format: uint64
-             * @description With the last report of an attempt: how long it ran, rounded up. Default: the time since its first report. Over HTTP, set it only if the assignment's `journal_level` is at least 22.
+             * @description With the last report of an attempt: how long it ran, rounded up. Default: the time since its first report.
              */
             ran_ms?: number;
             /** @description Set if the function has received a step's value before the node has answered that step's end. */
