@@ -15,7 +15,7 @@ HISTORY_BYTES_MAX = 500_000  # an entity's state has at most 1 MiB
 TURN_BYTES_MAX = 100_000
 SHORT_ANSWER_LENGTH = 4000
 
-app = Hive("support", edition=2028)
+app = Hive("support")
 
 
 async def refund(order: int) -> str:

@@ -9,7 +9,7 @@ INSTALLED_APPS = [
     "hive_orchestration.django",
     "uploads",
 ]
-TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2028}}}
+TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}
 
 BASE_DIR = Path(__file__).resolve().parent
 DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": BASE_DIR / "db.sqlite3"}}

@@ -1,5 +1,4 @@
 # Filters, merges and measures the paired reads of each sample in a sheet. README.md shows how to run it.
-edition: 2028
 name: paired_reads
 params:
   samples:

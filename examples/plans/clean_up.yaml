@@ -2,7 +2,6 @@
 #   hivectl plan submit --watch examples/plans/clean_up.yaml
 #   hivectl plan cancel PLAN                        # from another terminal, or wait for the deadline
 name: clean_up
-edition: 2028
 description: Tests on a machine that is rented by the minute.
 labels: {team: search}
 deadline: 8s

@@ -1,6 +1,5 @@
 # Something that takes a few seconds, so that a node can be killed in the middle: scripts/run --nodes 3.
 name: cluster tour
-edition: 2028
 steps:
   - name: a1
     run: sleep 0.4

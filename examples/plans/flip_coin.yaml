@@ -1,6 +1,5 @@
 # A branch that is taken or not, and a join behind both.
 name: flip_coin
-edition: 2028
 steps:
   - name: flip
     run: if [ $(($(date +%N | sed 's/^0*//') % 2)) = 0 ]; then echo heads; else echo tails; fi

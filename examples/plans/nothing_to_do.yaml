@@ -1,6 +1,5 @@
 # Ends early, and well, when there is nothing to do: an exit code says so.
 name: nothing_to_do
-edition: 2028
 params: {new_files: 0}
 steps:
   - name: look

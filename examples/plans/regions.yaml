@@ -2,7 +2,6 @@
 #   hivectl plan submit --watch examples/plans/regions.yaml
 #   hivectl plan approve PLAN 'ask[0]'              # from another terminal; or --reject
 name: regions
-edition: 2028
 params:
   regions: [eu, us, asia]
 steps:

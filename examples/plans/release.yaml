@@ -2,7 +2,6 @@
 #   hivectl plan submit --watch -p version=1.4 examples/plans/release.yaml
 #   hivectl plan approve PLAN                       # from another terminal
 name: release
-edition: 2028
 params:
   version: {required: true, pattern: '[0-9]+\.[0-9]+', description: what to call it}
   with_docs: true

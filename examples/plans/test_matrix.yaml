@@ -1,7 +1,6 @@
 # A matrix: each combination is an item with its own result. One of them may fail; the report lists them all.
 #   hivectl plan submit --watch examples/plans/test_matrix.yaml
 name: test_matrix
-edition: 2028
 steps:
   - {name: build, run: echo built}
   - name: test

@@ -2,7 +2,6 @@
 # Each step is a process; it finds the results of the steps that it needs as files in $HIVE_INPUTS_DIR.
 # Workers must run in the folder to be counted, with this repository's examples/ below it (scripts/run does that).
 name: text_map_reduce
-edition: 2028
 failure_policy: fail_fast
 deadline: 10m
 defaults:

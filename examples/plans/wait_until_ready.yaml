@@ -1,6 +1,5 @@
 # Asks again and again until something is there, but not for ever; then goes on with what came.
 name: wait_until_ready
-edition: 2028
 steps:
   - name: poll
     argv: [sh, -c, 'test "$0" -ge 2 && echo ready || echo not yet', "${{ round }}"]

@@ -1,7 +1,6 @@
 # A map over what a step printed, and a step that gets all results in one file, a line for each item.
 #   hivectl plan submit --watch examples/plans/word_counts.yaml
 name: word_counts
-edition: 2028
 steps:
   - name: list
     run: |

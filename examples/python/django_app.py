@@ -37,7 +37,7 @@ settings.configure(
     USE_TZ=True,
 )
 django.setup()
-app = Hive("accounts", edition=2028)
+app = Hive("accounts")
 
 
 @app.task(retry_on=OSError)  # Retry when the mail server is down, but not when the user is gone.

@@ -30,7 +30,7 @@ from hive_orchestration import (
 from pydantic import BaseModel, Field
 
 app = FastAPI()
-hive = Hive("sales", edition=2028)
+hive = Hive("sales")
 User = Annotated[str, Header(alias="X-User", min_length=1, max_length=64)]
 
 

@@ -17,7 +17,7 @@ from contextlib import closing
 
 from hive_orchestration import Context, Hive, TaskError, current_context
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 
 def execute(statement: str, *values: object) -> None:

@@ -17,7 +17,7 @@ settings.configure(
 )
 django.setup()
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 
 class Order(models.Model):

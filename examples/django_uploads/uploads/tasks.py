@@ -7,7 +7,7 @@ from hive_orchestration import Context, Hive
 
 from .models import Upload
 
-app = Hive("uploads", edition=2028)
+app = Hive("uploads")
 
 
 @app.task(no_retry_on=(UnicodeDecodeError, Upload.DoesNotExist))

@@ -4,7 +4,7 @@ import { pool } from "./database.js";
 const BATCH_SIZE = 100;
 const ADDRESS = /^[^\s@]{1,64}@[^\s@]{1,255}$/;
 
-export const app = new Hive("contacts", { edition: 2028, slots: 4, outbox: pool });
+export const app = new Hive("contacts", { slots: 4, outbox: pool });
 
 /** Adds the addresses of an upload to the contacts, and returns their number. Running it twice is harmless. */
 export const importContacts = app.task("import-contacts", async (uploadId: string, ctx) => {

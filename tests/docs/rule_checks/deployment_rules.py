@@ -7,8 +7,8 @@ from hive_orchestration import Context, Hive
 
 __all__ = ["Context", "app", "check", "dataclass", "mail"]
 
-app = Hive("rules", edition=2028)
-earlier_app = Hive("rules", edition=2028)
+app = Hive("rules")
+earlier_app = Hive("rules")
 mails: list[str] = []
 
 

@@ -17,7 +17,7 @@ settings.configure(
 )
 django.setup()
 
-app = Hive("rules", edition=2028, slots=2)
+app = Hive("rules", slots=2)
 began, retried, late_one_ended = threading.Event(), threading.Event(), threading.Event()
 
 

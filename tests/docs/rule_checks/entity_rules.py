@@ -8,7 +8,7 @@ from hive_orchestration import Context, Hive, RequestRejectedError, TaskError
 
 __all__ = ["Context", "TaskError", "check", "release", "reserve"]
 
-app = Hive("rules", edition=2028)
+app = Hive("rules")
 reserved: set[str] = set()
 
 

@@ -7,7 +7,7 @@ from hive_orchestration import Context, Hive
 
 __all__ = ["Context", "app", "charge", "check", "refund_if_charged", "release", "reserve", "ship"]
 
-app = Hive("rules", edition=2028)
+app = Hive("rules")
 charged: set[str] = set()
 reserved: set[str] = set()
 

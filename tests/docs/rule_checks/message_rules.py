@@ -10,7 +10,7 @@ from hive_orchestration import Context, Hive, current_context
 
 __all__ = ["Context", "app", "cart", "check", "connection", "contextvars", "current_context"]
 
-app = Hive("rules", edition=2028, slots=4)
+app = Hive("rules", slots=4)
 sold: list[str] = []
 
 

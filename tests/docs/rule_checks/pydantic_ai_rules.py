@@ -22,7 +22,7 @@ __all__ = [
     "uuid4",
 ]
 
-app = Hive("rules", edition=2028)
+app = Hive("rules")
 model = TestModel()
 emails: list[str] = []
 

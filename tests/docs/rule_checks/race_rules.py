@@ -7,7 +7,7 @@ from hive_orchestration import Context, Hive
 
 __all__ = ["Context", "app", "asyncio", "check", "get_payment", "pack", "pack_each_item"]
 
-app = Hive("rules", edition=2028)
+app = Hive("rules")
 payments: list[str] = []
 packed: list[str] = []
 

@@ -2,7 +2,7 @@
 
 from hive_orchestration import Context, Hive, current_context
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 attempts = [["Forty", "two"], ["Forty", "two", "exactly"]]
 
 

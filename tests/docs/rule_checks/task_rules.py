@@ -12,7 +12,7 @@ from hive_orchestration import Context, Hive, create_task
 
 __all__ = ["Context", "app", "check", "create_task", "echo", "note", "reindex", "render"]
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 notes: list[str] = []
 rendering = threading.Event()
 reporters: list[Callable[[Context, int], None]] = []

@@ -6,7 +6,7 @@ from hive_orchestration import Context, Hive, current_context
 
 __all__ = ["Context", "app", "charge", "check", "look_up", "pay", "post", "release", "secret_url", "send_email"]
 
-app = Hive("rules", edition=2028)
+app = Hive("rules")
 effects: list[str] = []
 
 
