@@ -5,8 +5,7 @@ import { launch, visit } from "./browser";
 import { System, until } from "./node";
 
 const name = `import_${"customer_".repeat(5)}orders`;
-const text = `edition: 2028
-name: ${name}
+const text = `name: ${name}
 params: {batch: 5000}
 steps:
   - {name: lint, allow_failure: true, retry: {max_attempts: 1}, run: "seq -s , 200 >&2; exit 1"}
@@ -102,7 +101,7 @@ test("the rerun form says that the definition has a newer version, and what a nu
 });
 
 test("the graph of a rerun marks the steps that it reused", async () => {
-  const steps = `edition: 2028\nsteps: [{name: a, run: "true"}, {name: b, needs: a, run: "true"}, {name: joined, needs: b}]`;
+  const steps = `steps: [{name: a, run: "true"}, {name: b, needs: a, run: "true"}, {name: joined, needs: b}]`;
   const first = await ended("/plan_files", { file: { name: "again.yaml", text: `name: again\n${steps}` } });
   const { page } = await show(`plans/${await ended(`/plans/${first}/reruns`, { from_steps: ["b"] })}`);
   await page.locator(".node.completed", { hasText: "joined" }).waitFor();
@@ -110,7 +109,7 @@ test("the graph of a rerun marks the steps that it reused", async () => {
 });
 
 test("a successful rerun clears the run, its failed reruns and its error from the overview", async () => {
-  const steps = `edition: 2028\nparams: {code: 3}\nsteps: [{name: a, retry: {max_attempts: 1}, run: "exit \${{ params.code }}"}]`;
+  const steps = `params: {code: 3}\nsteps: [{name: a, retry: {max_attempts: 1}, run: "exit \${{ params.code }}"}]`;
   const run = (code: number) =>
     ended("/plan_files", { file: { name: "billing.yaml", text: `name: billing\n${steps}` }, arguments: { code } });
   const rerun = (id: string, code: number) => ended(`/plans/${id}/reruns`, { all: true, arguments: { code } });

@@ -202,7 +202,7 @@ test("a schedule is created and backfilled once, and its times follow the switch
 test("a definition's runs show their id and parameters, and a skipped step is grey", async () => {
   const steps = `[{name: download-all-the-orders-1, run: "true"}, {name: load, needs: download-all-the-orders-1, run: "true"}, {name: notify, if: "false", run: "true"}]`;
   await post("/definitions", {
-    file: { name: "sync.yaml", text: `edition: 2028\nname: sync\nparams: {account: 1}\nsteps: ${steps}` },
+    file: { name: "sync.yaml", text: `name: sync\nparams: {account: 1}\nsteps: ${steps}` },
   });
   const { plan_id } = JSON.parse(await rawText("/definitions/sync/runs", '{"arguments":{"account":9007199254740993}}'));
   await ends(plan_id);

@@ -1,8 +1,7 @@
 // A system with a history of runs, and with one of everything that needs attention.
 import { until, type System } from "./node";
 
-const nightly = `edition: 2028
-name: nightly
+const nightly = `name: nightly
 description: Loads yesterday's orders into the warehouse.
 params:
   account: {type: integer, required: true, min: 1, description: The account to load}

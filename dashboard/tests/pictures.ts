@@ -6,8 +6,7 @@ import { fill } from "./example";
 import { System, until } from "./node";
 
 const work = "sleep 0.$(shuf -i 20-35 -n 1)";
-const nightly = `edition: 2028
-name: nightly-import
+const nightly = `name: nightly-import
 description: Loads one day's orders into the warehouse.
 params:
   day: {type: string, required: true}

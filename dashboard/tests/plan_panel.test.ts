@@ -8,8 +8,7 @@ import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { programs, System, until } from "./node";
 
-const nightly = `edition: 2028
-name: nightly-sales
+const nightly = `name: nightly-sales
 params:
   currency: {default: EURO, description: The currency of the report}
   days: {type: integer, default: 7}
@@ -223,7 +222,7 @@ test("the offline report draws arrays, finally, items and colored logs", async (
 
 test("the offline report shows warnings, and says which steps were cached", async () => {
   const [source, file] = [join(system.folder, "cached.yaml"), join(system.folder, "cached.html")];
-  writeFileSync(source, `edition: 2028\nsteps: [{name: read, cache: true, run: "wc ${source}"}]\n`);
+  writeFileSync(source, `steps: [{name: read, cache: true, run: "wc ${source}"}]\n`);
   const env = { ...process.env, HIVE_ENDPOINT: system.node.endpoint };
   const ctl = (...words: string[]) => execFileSync(join(programs, "hivectl"), words, { env, stdio: "pipe" }).toString();
   ctl("plan", "submit", "--wait", source);

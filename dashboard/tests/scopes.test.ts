@@ -18,7 +18,7 @@ test("a caller with a scope sees its own work, live, and nothing that it may not
     expect(response.ok, await response.clone().text()).toBe(true);
     return response.json();
   };
-  const file = { file: { text: "{edition: 2028, name: packing, steps: [{name: pack, type: shop.pack}]}" } };
+  const file = { file: { text: "{name: packing, steps: [{name: pack, type: shop.pack}]}" } };
   await node.api("POST", "/tasks", { type: "mail.send", title: "Secret" });
   const foreign = await node.api<{ plan_id: string }>("POST", "/plan_files", file);
   const [step] = (await node.api<{ tasks: { id: string }[] }>("GET", `/tasks?plan_id=${foreign.plan_id}`)).tasks;

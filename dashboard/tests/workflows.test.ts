@@ -171,8 +171,7 @@ test("a plan's failed step is resolved from its page", async () => {
   expect(faults).toEqual([]);
 });
 
-const pipeline = `edition: 2028
-name: pipeline
+const pipeline = `name: pipeline
 params:
   word: hello
 steps:
@@ -185,7 +184,7 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
   await page.getByRole("link", { name: "Submit a plan" }).click();
   await page.getByLabel("Content").fill(pipeline.replace("needs: make", "needs: bake"));
   await press(page, "Check");
-  expect(await page.getByRole("alert").textContent()).toMatch(/plan\.yaml:7.*bake/);
+  expect(await page.getByRole("alert").textContent()).toMatch(/plan\.yaml:6.*bake/);
   await page.getByLabel("Plan file").setInputFiles({
     name: "saved.yaml",
     mimeType: "text/yaml",
@@ -223,8 +222,7 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
 });
 
 test("a definition is started from a form, and its step leads to its sub-plan and back", async () => {
-  const text = `edition: 2028
-name: nightly & more
+  const text = `name: nightly & more
 params:
   account: {type: integer, required: true}
   region: {default: eu, enum: [eu, us]}
@@ -260,7 +258,7 @@ const submit = async (text: string) =>
 
 test("items have their names, and a rerun says what comes from the cache", async () => {
   const plan = (genome: string) =>
-    `{edition: 2028, params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
+    `{params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
   const [earlier, id] = [await submit(plan("old")), await submit(plan("new"))];
   for (const one of [earlier, id]) await reaches(one, "completed");
   const { page, faults } = await show(`/plans/${id}?step=align`);
@@ -287,7 +285,7 @@ test("a large parameter opens on a click, and another run keeps it", async () =>
   await api("POST", "/definitions", {
     file: {
       name: "sheet.yaml",
-      text: `{edition: 2028, name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}`,
+      text: `{name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}`,
     },
   });
   const samples = Array.from({ length: 100 }, (_, at) => `sample-${at}-`.padEnd(700, "x"));
@@ -305,7 +303,7 @@ test("a large parameter opens on a click, and another run keeps it", async () =>
 
 test("a large folder is listed one part at a time", async () => {
   const id = await submit(
-    `edition: 2028\nsteps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`,
+    `steps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`,
   );
   await reaches(id, "completed");
   const { page, faults } = await show(`/plans/${id}?step=make`);

@@ -7,4 +7,4 @@ from hive_orchestration import Hive
 
 def new_app(**options: Any) -> Hive:
     """An app with these options."""
-    return Hive("bench", edition=2028, **options)
+    return Hive("bench", **options)

@@ -9,7 +9,6 @@ from containers import REPOSITORY, Container, Mount, Process
 SERVICES = yaml.safe_load((REPOSITORY / "deploy/container/compose.yaml").read_text())["services"]
 ADDRESSES = {"n1": "127.0.0.21", "n2": "127.0.0.22", "n3": "127.0.0.23"}
 PLAN = """
-edition: 2028
 steps:
   - {name: build, run: cp /bin/true tool, outputs: {tool: tool}}
   - {name: use, needs: build, files: {tool: "${{ steps.build.files.tool }}"}, run: ./tool}

@@ -25,7 +25,6 @@ POOL = {
     "serviceAccount": {"create": True, "mountToken": True},
 }
 PLAN = """
-edition: 2028
 params:
   word: {secret: true, default: "file:WORD"}
 steps:

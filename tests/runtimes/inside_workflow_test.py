@@ -8,7 +8,7 @@ from python_runtime import RUNTIME, observed_runtime
 
 @pytest.mark.parametrize("processes", [0, 1])
 def test_a_workflow_and_its_steps_run_under_the_runtime(hive_server, processes):
-    app = Hive("runtimes", edition=2028, url=hive_server.url, token="", processes=processes)
+    app = Hive("runtimes", url=hive_server.url, token="", processes=processes)
 
     @app.workflow
     async def observe(ctx: Context) -> list[str]:

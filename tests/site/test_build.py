@@ -66,8 +66,8 @@ def test_llms_txt_has_the_format_and_lists_every_page_of_the_menu(site):
 
 def test_llms_txt_begins_with_what_a_right_program_needs(site):
     introduction = (site / "llms.txt").read_text().partition("\n## ")[0]
-    facts = ["edition=2028", "edition: 2028", "on PyPI and npm are not", "safe to repeat", "ctx.now()", "step_key"]
-    assert not [fact for fact in [*facts, "A race takes the signal"] if fact not in introduction]
+    facts = ["on PyPI and npm are not", "safe to repeat", "ctx.now()", "step_key", "A race takes the signal"]
+    assert not [fact for fact in facts if fact not in introduction]
     assert "<!--" not in introduction
 
 

@@ -462,6 +462,6 @@ describe("flows and job schedulers", () => {
   }, { slots: 2 });
 });
 
-it("every row has a test, except that of the commercial edition", () => {
+it("every row has a test, except that of BullMQ Pro", () => {
   deepEqual([...untested], ["Groups in BullMQ Pro"]);
 });

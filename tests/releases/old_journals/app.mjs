@@ -65,6 +65,6 @@ const functions = {
   },
 };
 
-const app = new Hive("journals", { edition: 2028, slots: 16 });
+const app = new Hive("journals", { slots: 16 });
 app.workflow("typescript", { prefix: false }, (payload, ctx) => functions[payload.case](ctx));
 await app.run();

@@ -102,6 +102,6 @@ def run_plain(ctx, payload):
     raise RuntimeError("a plain function got a call that needs an event loop")
 
 
-app = Hive("journals", edition=2028, slots=16)
+app = Hive("journals", slots=16)
 app.workflow(TYPE, prefix=False)(run_async if IS_ASYNC else run_plain)
 app.run()

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 
 from stopping.nodes import START_PATIENCE_S, Node, SetupError
 
-PLAN_FILE = "edition: 2028\nsteps:\n" + "".join(f"- {{name: s{number}}}\n" for number in range(500))
+PLAN_FILE = "steps:\n" + "".join(f"- {{name: s{number}}}\n" for number in range(500))
 FILE_BYTES = 1 << 20
 
 
