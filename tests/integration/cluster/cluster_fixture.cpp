@@ -41,7 +41,7 @@ cluster::cluster(std::size_t size, std::vector<std::string> settings, const prep
   for (std::size_t i = 0; i < size; ++i) {
     if (!has_come_up(i)) throw std::runtime_error("the cluster did not start:\n" + logs());
   }
-  // A leader raises the rules level once it has met every member, and refuses plans of edition 2028 until then.
+  // Tests begin at the newest rules level, which a leader sets once it has met every member.
   const auto is_raised = [&] {
     const auto told = status(wait_leader());
     return told && told->rules_level() > core::rules_level_min;

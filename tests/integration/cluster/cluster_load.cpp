@@ -1,5 +1,4 @@
 #include "tests/integration/cluster/cluster_load.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 
 #include <algorithm>
 #include <random>
@@ -20,7 +19,7 @@ constexpr std::size_t states_page = 1'000;  // tasks in a call
 v1::PlanDocument random_plan(std::mt19937& random) {
   const auto pick = [&random](int from, int to) { return std::uniform_int_distribution<int>{from, to}(random); };
   const auto name = [](int step) { return "s" + std::to_string(step); };
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("load");
   const int steps = pick(50, 200);
   for (int i = 0; i < steps; ++i) {

@@ -6,7 +6,6 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -160,8 +159,7 @@ TEST_CASE("over HTTP a node answers for itself, also when nobody leads, and othe
   ends_in_time("POST", task + "/cancel", {});
   ends_in_time("POST", "/tasks", R"({"type": "t"})");
   ends_in_time("POST", "/events", R"({"task": {"name": "a.b", "task_id": "task-0000000000zzz"}})");
-  ends_in_time("POST", "/plans",
-               with_plan_flags(R"({"document": {"name": "p", "steps": [{"name": "a", "task": {"type": "t"}}]}})"));
+  ends_in_time("POST", "/plans", R"({"document": {"name": "p", "steps": [{"name": "a", "task": {"type": "t"}}]}})");
   // Only a change makes sure that a node that led has noticed that it does not any more.
   ends_in_time("GET", task, {});
   ends_in_time("GET", "/workers/w", {});

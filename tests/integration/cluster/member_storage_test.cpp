@@ -11,7 +11,6 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/integration/support/small_disk.hpp"
-#include "tests/plan_files/edition.hpp"
 #include "tests/skip.hpp"
 
 namespace hive::test {
@@ -389,7 +388,6 @@ TEST_CASE_METHOD(small_cluster, "a plan whose steps do not fit waits for space, 
   std::string& text = *request.mutable_file()->mutable_text() = "params: {text: x}\nsteps:\n";
   for (int i = 0; i < 600; ++i)
     text += "- {name: s" + std::to_string(i) + ", type: copy, payload: '${{ params.text }}'}\n";
-  text = with_edition(text);
   request.set_arguments(R"({"text":")" + std::string(100'000, 'y') + R"("})");
   // The followers' disks are the smaller ones, so the leader must go by what they report.
   disks.at(members.wait_leader()).resize("200m");

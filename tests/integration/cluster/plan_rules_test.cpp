@@ -3,7 +3,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 
 using namespace hive;
@@ -22,7 +21,7 @@ v1::PlanStepSpec& add_step(v1::PlanDocument& plan, const std::string& name,
 
 /// Waits, an approval, rounds, and forty steps of which every other one is not taken.
 v1::PlanDocument deciding_plan() {
-  v1::PlanDocument plan = new_plan();
+  v1::PlanDocument plan;
   plan.set_name("deciding");
   plan.set_max_parallel(3);
   auto& parameter = *plan.add_parameters();
@@ -70,7 +69,7 @@ TEST_CASE("an array loses no item when its nodes are killed while they start ite
   cluster members(3);
   const auto worker = members.start_worker("w1", 8);
   const auto connection = members.connect();
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   auto& many = add_step(document, "many");
   many.mutable_task()->set_type("noop");
   many.mutable_task()->mutable_fan_out()->set_range_first(1);

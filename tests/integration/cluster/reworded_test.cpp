@@ -5,7 +5,6 @@
 
 #include "core/state/rules_level.hpp"
 #include "replication/members/state_check.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 
 using namespace hive;
@@ -59,7 +58,7 @@ TEST_CASE("members whose programs word an error differently agree") {
   members.replace_program(reworded, write_reworded_hived(members.folder()), {});
   members.start(reworded);
 
-  v1::PlanDocument plan = new_plan();
+  v1::PlanDocument plan;
   plan.set_name("p");
   v1::PlanStepSpec& step = *plan.add_steps();
   step.set_name("a");

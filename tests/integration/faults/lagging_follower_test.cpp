@@ -6,7 +6,6 @@
 #include "client/calls/single_call.hpp"
 #include "client/files.hpp"
 #include "core/state/rules_level.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/integration/support/fault_folder.hpp"
 
@@ -124,7 +123,7 @@ TEST_CASE_METHOD(lagging_follower, "a follower leaves it to the leader to refuse
   CHECK(code_of(ask(*follower, resume).get()) == errc::not_leader);
   CHECK(code_of(ask(*follower, test).get()) == errc::not_leader);
 
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.add_steps()->set_name("only");
   *document.mutable_steps(0)->mutable_task() = task_of("noop");
   const auto plan = leader->submit_plan(document);

@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include "tests/client/tcp_relay.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/fault_folder.hpp"
 #include "tests/integration/support/node_fixture.hpp"
@@ -29,7 +28,7 @@ TEST_CASE("a read that waits for the disk holds up neither changes nor other rea
   const auto made = other->create_task(task_of("noop"));
   REQUIRE(made);
   CHECK(other->get_task(made->id));
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.add_steps()->set_name("only");
   *document.mutable_steps(0)->mutable_task() = task_of("noop");
   const auto plan = other->submit_plan(document);

@@ -4,7 +4,6 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -157,7 +156,7 @@ std::vector<bad_request> task_requests() {
 std::vector<bad_request> other_requests() {
   const std::string step = "{\"name\": \"a\", \"task\": {\"type\": \"t\"}}";
   const auto plan = [](const std::string& steps) {
-    return with_plan_flags("{\"document\": {\"name\": \"p\", \"steps\": [" + steps + "]}}");
+    return "{\"document\": {\"name\": \"p\", \"steps\": [" + steps + "]}}";
   };
   return {
       post("/plans", "", "steps"),

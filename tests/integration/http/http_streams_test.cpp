@@ -10,7 +10,6 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -169,7 +168,7 @@ TEST_CASE("a list with an idempotency key is created once") {
 
 TEST_CASE("a request that takes long to read holds up no others") {
   const node server;
-  std::string plan = with_plan_flags(R"({"document": {"name": "p", "steps": [)");
+  std::string plan = R"({"document": {"name": "p", "steps": [)";
   for (int i = 0; i < 200'000; ++i)
     plan += R"({"name": "s)" + std::to_string(i) + R"(", "task": {"type": "t", "payload": {"a": [1, 2, 3]}}}, )";
   plan += R"({"unknown": 1}]}})";  // so that reading it is all there is to do

@@ -8,7 +8,6 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 #include "tests/skip.hpp"
 
 using namespace hive;
@@ -137,8 +136,7 @@ TEST_CASE("an ETag tells whether something has changed, and guards changes") {
   ask(port, "POST", task + "/cancel", nullptr, 200, "If-Match: " + tag_of(task) + "\r\n");
   ask(port, "POST", task + "/retry", nullptr, 200, "If-Match: *\r\n");
 
-  const json request =
-      json::parse(with_plan_flags(R"({"document": {"name": "p", "steps": [{"name": "a", "task": {"type": "b"}}]}})"));
+  const json request = json::parse(R"({"document": {"name": "p", "steps": [{"name": "a", "task": {"type": "b"}}]}})");
   const auto made = ask(port, "POST", "/plans", request, 201);
   const std::string plan = "/plans/" + made.at("plan_id").get<std::string>();
   const auto before = tag_of(plan);
@@ -198,8 +196,8 @@ TEST_CASE("a log is followed while its process writes it") {
 TEST_CASE("a plan is submitted, controlled and waited for") {
   const node server;
   const auto port = server.http_port();
-  const json plan = json::parse(with_plan_flags(R"({"document": {"name": "p", "steps": [
-      {"name": "a", "task": {"type": "noop"}}, {"name": "b", "needs": ["a"], "task": {"type": "noop"}}]}})"));
+  const json plan = json::parse(R"({"document": {"name": "p", "steps": [
+      {"name": "a", "task": {"type": "noop"}}, {"name": "b", "needs": ["a"], "task": {"type": "noop"}}]}})");
   const std::string id = ask(port, "POST", "/plans", plan, 201).at("plan_id");
   CHECK(ask(port, "GET", "/plans/" + id + "/next_step").at("step").at("name") == "a");
   const auto steps = ask(port, "GET", "/plans/" + id + "?with_steps=true").at("steps");

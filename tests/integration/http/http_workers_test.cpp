@@ -7,7 +7,6 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -105,7 +104,7 @@ TEST_CASE("a claim is answered within 20 s, and meanwhile its worker's machine i
 TEST_CASE("a wait ends with its client") {
   const node server;
   const std::string id = ask(server, "POST", "/tasks", {{"type", "t"}}).at("task_id");
-  const std::string request = with_plan_flags(R"({"document": {"steps": [{"name": "a", "task": {"type": "t"}}]}})");
+  const std::string request = R"({"document": {"steps": [{"name": "a", "task": {"type": "t"}}]}})";
   const std::string plan_id = ask(server, "POST", "/plans", json::parse(request)).at("plan_id");
   const auto has_subscribers = [&](int count) {
     return eventually([&] { return ask(server, "GET", "/status").at("subscribers") == count; }, 10s);

@@ -6,7 +6,6 @@
 
 #include "client/calls/single_call.hpp"
 #include "client/worker.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
 
 using namespace hive;
@@ -43,7 +42,7 @@ TEST_CASE("a sender cannot give itself the claims of an approver") {
   const std::string approver = "claim company:groups=finance";
   const auto connection = connect(node.issued.client_settings("me", node.server.endpoint()));
   REQUIRE(connection);
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("pay");
   v1::PlanStepSpec& step = *document.add_steps();
   step.set_name("ok");

@@ -9,7 +9,6 @@
 
 #include "client/worker.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 #include "tests/wire/gate/hostile_peer.hpp"
 #include "tests/wire/gate/raw_peer.hpp"
 #include "wire/gate/streams/authority.hpp"
@@ -50,8 +49,7 @@ TEST_CASE("clients and workers with certificates work through a node with TLS") 
   CHECK(done.status == 0);
 
   const auto plan = node.server.folder() / "plan.yaml";
-  std::ofstream(plan) << with_edition(
-      "steps:\n  - name: a\n    run: echo a\n  - name: b\n    needs: [a]\n    run: echo b\n");
+  std::ofstream(plan) << "steps:\n  - name: a\n    run: echo a\n  - name: b\n    needs: [a]\n    run: echo b\n";
   const auto planned = node.ctl("me", {"plan", "submit", "--wait", plan.string()});
   INFO(planned.output);
   CHECK(planned.status == 0);

@@ -9,7 +9,6 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/integration/support/tls_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -234,8 +233,7 @@ TEST_CASE("who asked is kept with tasks, plans and events, whichever way it came
 
   // Nobody can say by the request itself on whose behalf it is.
   CHECK(ask(port, secret, "POST", "/tasks", R"({"type": "t", "on_behalf_of": ["user x"]})").status == 400);
-  const std::string plan =
-      with_plan_flags(R"({"document": {"name": "p", "steps": [{"name": "a", "task": {"type": "t"}}]}})");
+  const std::string plan = R"({"document": {"name": "p", "steps": [{"name": "a", "task": {"type": "t"}}]}})";
   const std::string plan_id = json::parse(ask(port, secret, "POST", "/plans", plan).body).at("plan_id");
   CHECK(server.ctl({"plan", "status", plan_id}).output.find("token ci") != std::string::npos);
 

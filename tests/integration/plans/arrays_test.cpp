@@ -13,7 +13,6 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
 #include "tests/lengths/sized.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -56,9 +55,7 @@ std::string file_with(const node& server, const std::string& name, const std::st
   return path.string();
 }
 
-std::string saved_plan(const node& server, const std::string& text) {
-  return file_with(server, "plan.yaml", with_edition(text));
-}
+std::string saved_plan(const node& server, const std::string& text) { return file_with(server, "plan.yaml", text); }
 
 std::string submitted(const node& server, const std::string& file, std::vector<std::string> options = {}) {
   options.insert(options.begin(), {"plan", "submit"});

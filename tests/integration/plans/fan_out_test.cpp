@@ -3,7 +3,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
 using namespace hive;
@@ -18,7 +17,7 @@ task_id run_with_kill(node& server, const v1::TaskSpec& many, std::uint32_t coun
                       const std::function<bool(const v1::ItemCounts&)>& is_time) {
   const auto connection = server.connect();
   auto first = server.start_worker("w", 64);
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   add_step(document, "many", {}, many);
   add_step(document, "join", {"many"}, {}).set_condition("steps.many.count == " + std::to_string(count));
   add_step(document, "last", {"join"}, task_of("noop")).mutable_task()->add_required_capabilities("second");

@@ -5,7 +5,6 @@
 #include <sstream>
 
 #include "tests/client/tcp_relay.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
 using namespace hive;
@@ -43,7 +42,7 @@ TEST_CASE("a step with more than 10,000 needs gets the result of each, as a proc
   auto client = server.connect();
   const auto worker = server.start_worker("handlers", 64);
   const auto executor = server.start_process_worker("processes", 2);
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   std::vector<std::string> middle;
   for (std::uint32_t i = 0; i < width; ++i) {
     // Of the last one the name would be too long for a file; others have the name that it would have got.
@@ -71,7 +70,7 @@ TEST_CASE("a process lists what 20,000 steps left, and what 20,000 items left, a
   auto client = server.connect();
   auto worker = server.start_worker("handlers", 64);
   auto executor = server.start_process_worker("processes", 2);
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   std::vector<std::string> names;
   for (std::uint32_t i = 0; i < width; ++i) {
     names.push_back("step-" + std::to_string(i));
@@ -112,7 +111,7 @@ TEST_CASE("results that are too large for an assignment arrive whole") {
   auto client = server.connect();
   const auto worker = server.start_worker("handlers", 4);
   const auto executor = server.start_process_worker("processes", 2);
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   std::vector<std::string> middle;
   for (int i = 0; i < 5; ++i) {
     middle.push_back("large-" + std::to_string(i));

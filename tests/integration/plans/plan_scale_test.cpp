@@ -10,10 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/lengths/sized.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -63,7 +61,7 @@ TEST_CASE("hivectl takes at most ten times the size of a plan's file in memory")
   const auto path_of = [&](const std::string& name) { return (server.folder() / name).string(); };
   const auto write_yaml = [&](const std::string& path, int count, bool has_expressions) {
     std::ofstream file{path};
-    file << with_edition("name: chain\n") << "steps:\n";
+    file << "name: chain\nsteps:\n";
     for (int i = 0; i < count; ++i) {
       file << "- {name: s" << i << ", run: " << (has_expressions ? "'echo ${{ plan.name }}'" : "'true'");
       if (i > 0) file << ", needs: [s" << i - 1 << "]";
@@ -96,7 +94,7 @@ TEST_CASE("a node takes less than 500 bytes for each small step of a plan that i
   node server;
   const auto client = server.connect();
   const auto peak_after_refusal = [&](int count) {
-    v1::PlanDocument document = new_plan();
+    v1::PlanDocument document;
     for (int i = 0; i < count; ++i) add_step(document, "s" + std::to_string(i), {}, task_of("noop"));
     document.add_targets("missing");
     const auto refused = client->submit_plan(std::move(document));
@@ -118,7 +116,7 @@ TEST_CASE("a node takes less than 500 bytes for each small step of a plan that i
 }
 
 TEST_CASE("10,000 parallel steps between a fork and a join complete") {
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   add_step(document, "fork", {}, task_of("noop"));
   std::vector<std::string> middle;
   for (int i = 0; i < 10'000; ++i) {
@@ -130,7 +128,7 @@ TEST_CASE("10,000 parallel steps between a fork and a join complete") {
 }
 
 TEST_CASE("a long chain of steps completes") {
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   for (int i = 0; i < sized(100, 1'000); ++i) {
     std::vector<std::string> needs;
     if (i > 0) needs.push_back("step-" + std::to_string(i - 1));

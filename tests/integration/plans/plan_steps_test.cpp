@@ -65,7 +65,7 @@ steps:
   const std::string a = steps[0].at("task_id");
   const std::string b = steps[1].at("task_id");
   CHECK(ask(server, {"task", "get", a}).at("spec").at("retry").at("max_attempts") == 7);
-  CHECK(ask(server, {"task", "get", b}).at("spec").at("retry").at("max_attempts") == 3);
+  CHECK(ask(server, {"task", "get", b}).at("spec").at("retry").at("max_attempts") == 10);
   CHECK(server.ctl({"task", "move", a, "--to-queue", "rescue"}).status == 0);
   CHECK(server.ctl({"task", "move", b, "--to-queue", "rescue"}).status == exit_status(errc::failed_precondition));
 }

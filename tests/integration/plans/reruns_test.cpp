@@ -66,9 +66,9 @@ TEST_CASE("every retry command runs just the failed item of an array that comple
 TEST_CASE("HTTP clients can ask for all_completed, and a gate that would not hold is refused") {
   const node server;
   http_connection connection(server.http_port());
-  json request = json::parse(with_plan_flags(R"({"document": {"name": "p", "steps": [{"name": "build"},
+  json request = json::parse(R"({"document": {"name": "p", "steps": [{"name": "build"},
       {"name": "ask", "condition": "false", "wait": {"is_approval": true}},
-      {"name": "ship", "needs": ["build", "ask"]}]}})"));
+      {"name": "ship", "needs": ["build", "ask"]}]}})");
   const auto refused = connection.ask("POST", "/api/v1/plans", request.dump());
   CHECK(refused.status == 400);
   CHECK_THAT(refused.body, Catch::Contains("all_completed"));

@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 #include <functional>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
 using namespace hive;
@@ -37,7 +36,7 @@ bad_call bad_task(const std::string& what, const std::string& field, const std::
 bad_call bad_plan(const std::string& what, const std::string& field,
                   const std::function<void(v1::PlanDocument&)>& spoil) {
   return {"submit_plan: " + what, errc::invalid_argument, field, [spoil](client& connection) {
-            v1::PlanDocument document = new_plan();
+            v1::PlanDocument document;
             document.set_name("plan");
             add_step(document, "a", {}, task_of("fine"));
             add_step(document, "b", {"a"}, task_of("fine"));
@@ -227,7 +226,7 @@ std::vector<bad_call> plan_calls() {
           [](auto& document) { document.mutable_steps(0)->mutable_task()->mutable_retry()->set_max_attempts(5000); }),
       bad("create_planned_subtasks_from_plan: unknown parent", errc::not_found, "*",
           [](client& c) {
-            v1::PlanDocument document = new_plan();
+            v1::PlanDocument document;
             add_step(document, "a", {}, task_of("fine"));
             return c.create_planned_subtasks_from_plan(task_id{424'242}, document);
           }),
@@ -235,7 +234,7 @@ std::vector<bad_call> plan_calls() {
           [](client& c) {
             const auto parent = c.create_task(task_of("x"))->id;
             (void)c.cancel_task(parent);
-            v1::PlanDocument document = new_plan();
+            v1::PlanDocument document;
             add_step(document, "a", {}, task_of("fine"));
             return c.create_planned_subtasks_from_plan(parent, document);
           }),
@@ -245,13 +244,13 @@ std::vector<bad_call> plan_calls() {
           [](client& c) { return c.get_execution_plan_status(c.create_task(task_of("x"))->id); }),
       bad("get_execution_plan_status: limit 1001", errc::invalid_argument, "*",
           [](client& c) {
-            v1::PlanDocument document = new_plan();
+            v1::PlanDocument document;
             add_step(document, "a", {}, task_of("fine"));
             return c.get_execution_plan_status(plan_id{c.submit_plan(document)->plan_id()}, true, 0, 1001);
           }),
       bad("submit_plan: a name that is not UTF-8", errc::invalid_argument, "steps[0].name",
           [](client& c) {
-            v1::PlanDocument document = new_plan();
+            v1::PlanDocument document;
             add_step(document, "caf\xE9", {}, task_of("fine"));
             return c.submit_plan(document);
           }),
@@ -277,7 +276,7 @@ std::vector<bad_call> plan_calls() {
       bad("pause_plan: unknown", errc::not_found, "*", [](client& c) { return c.pause_plan(plan_id{424'242}); }),
       bad("retry_plan: still running", errc::failed_precondition, "*",
           [](client& c) {
-            v1::PlanDocument document = new_plan();
+            v1::PlanDocument document;
             add_step(document, "a", {}, task_of("fine"));
             return c.retry_plan(plan_id{c.submit_plan(document)->plan_id()});
           }),

@@ -1,5 +1,4 @@
-// The first start on data of the former format. scripts/dev/releases/test-upgrade does it with the programs of that
-// time.
+// The first start on data of the former storage format. tests/releases/recorded has folders that a release wrote.
 #include <lmdb++.h>
 
 #include <catch2/catch.hpp>
@@ -41,25 +40,18 @@ task_id leave_former_data(node& server) {
 
 }  // namespace
 
-TEST_CASE("data of the former format are copied once, and are not of that format again") {
+TEST_CASE("data of the former format are converted at the first start") {
   node server;
   const task_id before = leave_former_data(server);
-  const auto copy = server.data_folder() / "format-1";
-  REQUIRE_FALSE(fs::exists(copy));
   server.start();
-  CHECK_THAT(server.hived().output(), Catch::Contains(copy.string()));
   const auto after = server.connect()->create_task(task_of("noop"));
   REQUIRE(after);
   REQUIRE(server.stop() == 0);
   server.start();
+  CHECK(server.connect()->get_task(before));
+  CHECK(server.connect()->get_task(after->id));
   REQUIRE(server.stop() == 0);
   CHECK(format_of(server.data_folder()) == 4);
-  CHECK(format_of(copy) == 1);
-
-  fs::rename(copy / "data.mdb", server.data_folder() / "data.mdb");
-  server.start();
-  CHECK(server.connect()->get_task(before));
-  CHECK_FALSE(server.connect()->get_task(after->id));
 }
 
 TEST_CASE("restore converts what it makes, and leaves its source in the former format") {
@@ -98,23 +90,9 @@ TEST_CASE("a conversion that loses its power at any write is finished by the nex
     CHECK(server.ctl({"debug", "check"}).status == 0);
     REQUIRE(server.stop() == 0);
     const int format = format_of(server.data_folder());
-    CHECK((format == 2 || format == 4));  // 4 if the start wrote a checkpoint, because these rows have level 22
-    CHECK(format_of(server.data_folder() / "format-1") == 1);
+    CHECK((format == 2 || format == 4));  // 4 if the start wrote a checkpoint
   }
   CHECK(ends_at > 3);
-}
-
-TEST_CASE("without room for the copy nothing is converted, unless it is asked for in place") {
-  node server({"--upgrade-in-place"});
-  const task_id before = leave_former_data(server);
-  const auto refused =
-      run({"/bin/sh", "-c", R"(ulimit -f 16 && exec "$0" --data-dir "$1")", program("hived"), server.data_folder()});
-  CHECK(refused.status == exit_status(errc::resource_exhausted));
-  CHECK_THAT(refused.output, Catch::Contains("--upgrade-in-place"));
-  CHECK(format_of(server.data_folder()) == 1);
-  server.start();
-  CHECK(server.connect()->get_task(before));
-  CHECK_FALSE(fs::exists(server.data_folder() / "format-1"));
 }
 
 TEST_CASE("on a full disk a store is neither made nor converted") {
@@ -130,13 +108,7 @@ TEST_CASE("on a full disk a store is neither made nor converted") {
   leave_former_data(server);
   fs::create_directory(folder / "former");
   fs::copy(server.data_folder() / "data.mdb", folder / "former");
-  const auto start_on = [&](const char* name) {
-    return run({program("hived"), "--upgrade-in-place", "--data-dir", folder / name}).status;
-  };
-  // The copy fits, and nothing more: it must not stay in the way.
-  disk.fill(2 << 20);
-  CHECK_THAT(run({program("hived"), "--data-dir", folder / "former"}).output, Catch::Contains("--upgrade-in-place"));
-  CHECK_FALSE(fs::exists(folder / "former" / "format-1"));
+  const auto start_on = [&](const char* name) { return run({program("hived"), "--data-dir", folder / name}).status; };
   disk.fill(500'000);
   CHECK(start_on("former") == exit_status(errc::resource_exhausted));
   CHECK(format_of(folder / "former") == 1);

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -38,7 +37,7 @@ std::string file_of(const node& server, const std::string& name, const std::stri
   return path.string();
 }
 
-const std::string one_step = with_edition("name: one\nsteps:\n- {name: only, type: noop}\n");
+const std::string one_step = "name: one\nsteps:\n- {name: only, type: noop}\n";
 
 }  // namespace
 
@@ -208,8 +207,7 @@ TEST_CASE("what waits says how it went") {
   const auto worker = server.start_process_worker("runner", 2);
   CHECK(has(ctl(server, {"task", "create", "--wait", "--", "true"}).output, "completed"));
   CHECK(has(ctl(server, {"task", "create", "--watch", "--max-attempts", "1", "--", "false"}, 3).output, "failed"));
-  const auto file =
-      file_of(server, "plan.yaml", with_edition("name: one\nsteps:\n- {name: only, run: 'echo out; echo err >&2'}\n"));
+  const auto file = file_of(server, "plan.yaml", "name: one\nsteps:\n- {name: only, run: 'echo out; echo err >&2'}\n");
   const auto ended = ctl(server, {"plan", "submit", "--wait", "--title", "a title", "--key", "k", file});
   CHECK(has(ended.output, "completed"));
   const auto plan =

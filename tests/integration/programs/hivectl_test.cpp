@@ -5,7 +5,6 @@
 #include <sstream>
 
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -38,7 +37,7 @@ std::string task_state(const node& server, const std::string& id) {
 
 std::string plan_file(const node& server, const std::string& text) {
   const auto path = server.folder() / "plan.yaml";
-  std::ofstream{path} << with_edition(text);
+  std::ofstream{path} << text;
   return path.string();
 }
 

@@ -15,7 +15,6 @@
 
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/terminal.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -138,7 +137,7 @@ TEST_CASE("events of one's own need not be about a task or a plan") {
 TEST_CASE("an id of another kind is answered with the command that takes it") {
   const node server;
   const auto task = id_of(server.ctl({"task", "create", "--type", "t"}));
-  const auto file = file_of(server, "plan.yaml", with_edition("steps:\n- {name: a, type: t}\n"));
+  const auto file = file_of(server, "plan.yaml", "steps:\n- {name: a, type: t}\n");
   const auto plan = id_of(server.ctl({"plan", "submit", file}));
   const auto steps = server.ctl({"-o", "json", "task", "list", "--plan", plan});
   const auto step = nlohmann::json::parse(steps.output).at("tasks").at(0).at("id").get<std::string>();
@@ -158,7 +157,7 @@ TEST_CASE("a plan file is checked without a node") {
   const temporary_folder folder;
   const auto check = [&](const std::string& text, std::vector<std::string> more = {}) {
     const auto path = (folder.path() / "plan.yaml").string();
-    std::ofstream(path) << with_edition(text);
+    std::ofstream(path) << text;
     more.insert(more.begin(), {program("hivectl"), "plan", "submit", "--dry-run", path});
     return run(more, {"HIVE_ENDPOINT=127.0.0.1:1"});
   };

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -241,7 +240,7 @@ TEST_CASE("no option of hivectl takes what nobody can have meant") {
   const auto folder = server.folder() / "folder";
   std::filesystem::create_directory(folder);
   const auto plan = (server.folder() / "plan.yaml").string();
-  std::ofstream(plan) << with_edition("steps:\n- {name: a, run: x}\n");
+  std::ofstream(plan) << "steps:\n- {name: a, run: x}\n";
   const auto before = contents(server);
   check_refused(lines_of(task_options(folder.string())), server.environment());
   check_refused(lines_of(other_options(folder.string(), plan)), server.environment());

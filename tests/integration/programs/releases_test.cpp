@@ -31,7 +31,7 @@ TEST_CASE("0 takes the default of --backoff, --max-attempts, --grace and the --l
   ctl_output(server, {"task", "create", "--type", "t", "--backoff", "0", "--max-attempts", "0"});
   const auto task = all_tasks(server).at(0);
   CHECK(task["spec"]["retry"]["backoff_initial_ms"] == 1'000);
-  CHECK(task["spec"]["retry"]["max_attempts"] == 3);
+  CHECK(task["spec"]["retry"]["max_attempts"] == 10);
   CHECK(mentions(ctl_output(server, {"task", "cancel", task["id"], "--grace", "0"}), "canceled"));
   CHECK(mentions(ctl_output(server, {"events", "tail", "--no-follow", "--limit", "0"}), "task.canceled"));
 }

@@ -5,7 +5,6 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -145,8 +144,7 @@ TEST_CASE("schedule update changes what is given, and leaves the rest") {
   ctl(server, {"schedule", "update", "s", "--type", "t", "--each-line", items});
   ctl(server, {"schedule", "update", "s", "--type", "t", "--from-json", items});
   ctl(server, {"schedule", "update", "s", "--type", "t", "--queue-timeout", "9s"});
-  const std::string plan =
-      file_of(server, "p.yaml", with_edition("name: p\nparams: {a: 1}\nsteps:\n- {name: only, type: t}\n"));
+  const std::string plan = file_of(server, "p.yaml", "name: p\nparams: {a: 1}\nsteps:\n- {name: only, type: t}\n");
   ctl(server, {"schedule", "update", "s", "--plan", plan, "--param", "a=2"});
   spec = ask(server, {"schedule", "show", "s"})["schedule"]["spec"];
   CHECK_FALSE(spec.contains("task"));
@@ -180,8 +178,7 @@ TEST_CASE("what a schedule makes counts for limits and queues, and has its uniqu
 
 TEST_CASE("a schedule is made once, dry runs make nothing, and plans fire with their parameters") {
   const node server;
-  const std::string plan =
-      file_of(server, "p.yaml", with_edition("name: p\nparams: {at: never}\nsteps:\n- {name: only, type: t}\n"));
+  const std::string plan = file_of(server, "p.yaml", "name: p\nparams: {at: never}\nsteps:\n- {name: only, type: t}\n");
   const auto dry = ctl(server, {"schedule", "create", "s", "--cron", "@daily", "--plan", plan, "--param",
                                 "at=${{ schedule.fire_time }}", "--dry-run"});
   CHECK(has(dry.output, "nothing was changed"));

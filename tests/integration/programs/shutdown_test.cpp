@@ -3,7 +3,6 @@
 #include <csignal>
 #include <thread>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/notify_socket.hpp"
 
@@ -42,7 +41,7 @@ TEST_CASE("SIGTERM during a check and a large upload stops the node, and nobody 
   auto client = server.connect();
   const std::vector<v1::TaskSpec> specs(20'000, task_of("noop"));
   REQUIRE(client->create_tasks(specs));
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("large");
   constexpr int steps = 100'000;
   for (int i = 0; i < steps; ++i) add_step(document, "s" + std::to_string(i), {}, task_of("noop"));

@@ -7,7 +7,6 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
 #include "tests/integration/support/terminal.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -19,12 +18,12 @@ namespace {
 /// A plan of which one step fails, having written something that a page must not take for its own.
 std::string failed_plan(const node& server) {
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition(
-      "name: </script><b>nightly\n"
-      "steps:\n"
-      "  - {name: fetch, argv: ['true']}\n"
-      "  - {name: sum, needs: fetch, retry: {max_attempts: 1},\n"
-      "     argv: [sh, -c, 'echo \"</script><script>alert(1)\"; echo no such column >&2; exit 3']}\n");
+  std::ofstream{file}
+      << "name: </script><b>nightly\n"
+         "steps:\n"
+         "  - {name: fetch, argv: ['true']}\n"
+         "  - {name: sum, needs: fetch, retry: {max_attempts: 1},\n"
+         "     argv: [sh, -c, 'echo \"</script><script>alert(1)\"; echo no such column >&2; exit 3']}\n";
   const auto id = ask(server, {"plan", "submit", file.string()}).at("plan_id").get<std::string>();
   REQUIRE(becomes(server, id, "failed"));
   return id;

@@ -8,7 +8,6 @@
 #include <catch2/catch.hpp>
 
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/plan_files/edition.hpp"
 
 /// Plan files on a real node, by hivectl.
 namespace hive::test {
@@ -58,7 +57,7 @@ inline std::string output_of(const node& server, const std::string& plan, const 
 
 inline std::string plan_file(const node& server, const std::string& text) {
   const auto path = server.folder() / "plan.yaml";
-  std::ofstream{path} << with_edition(text);
+  std::ofstream{path} << text;
   return path.string();
 }
 

@@ -3,7 +3,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/shifted_clock.hpp"
@@ -28,7 +27,7 @@ v1::TaskSpec quick_retry(const std::string& type, unsigned attempts) {
 }
 
 v1::PlanDocument plan_with_deadline(std::int64_t deadline_ms) {
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("too-long");
   document.set_deadline_ms(deadline_ms);
   auto& step = *document.add_steps();

@@ -8,7 +8,6 @@
 #include <random>
 #include <thread>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/power_cut/power_cut.hpp"
 
@@ -46,7 +45,7 @@ void create_and_complete(client& connection, ledger_of_promises& promised, const
 }
 
 v1::PlanDocument diamond(std::size_t width) {
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("diamond");
   add_step(document, "fork", {}, task_of("noop"));
   std::vector<std::string> middle;

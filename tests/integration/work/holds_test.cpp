@@ -4,7 +4,6 @@
 #include <string>
 
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -18,7 +17,7 @@ constexpr int refused = 14;
 
 std::string submitted(const node& server, std::vector<std::string> options, const std::string& text) {
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition(text);
+  std::ofstream{file} << text;
   options.insert(options.begin(), {"plan", "submit"});
   options.push_back(file.string());
   return ask(server, std::move(options)).at("plan_id").get<std::string>();

@@ -12,7 +12,6 @@
 
 #include "tests/integration/support/ask_hivectl.hpp"
 #include "tests/integration/support/slot_shares.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -186,8 +185,8 @@ TEST_CASE("steps of a plan count for limits, by keys that expressions give") {
   REQUIRE(server.ctl({"limit", "set", "customer", "--max-running", "1"}).status == 0);
   const auto file = server.folder() / "plan.yaml";
   const auto seen = server.folder() / "seen";
-  std::ofstream{file} << with_edition("params: {customers: [a, b, a, b, a, b]}\n")
-                      << "defaults: {queue: night, fairness: {key: plans, weight: 2}}\n"
+  std::ofstream{file} << "params: {customers: [a, b, a, b, a, b]}\n"
+                         "defaults: {queue: night, fairness: {key: plans, weight: 2}}\n"
                          "steps:\n"
                          "  - name: fetch\n"
                          "    foreach: \"${{ params.customers }}\"\n"

@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 #include <set>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
 using namespace hive;
@@ -176,7 +175,7 @@ TEST_CASE(
   node server;
   auto client = server.connect();
   const auto parent = take(client->create_task(task_of("project")));
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("house");
   add_step(document, "walls", {"ground"}, task_of("by_hand"));
   add_step(document, "ground", {}, task_of("by_hand"));

@@ -15,7 +15,6 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/process_worker.hpp"
 #include "tests/integration/support/small_disk.hpp"
@@ -282,7 +281,7 @@ TEST_CASE("a worker whose disk is full fails no task that needs inputs there, re
     return;
   }
   worker.start();
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   auto data = task_of("noop");
   data.set_payload(std::string(300'000, 'a'));
   data.set_content_type("text/plain");
@@ -423,7 +422,7 @@ TEST_CASE("between its attempts a task shows how long the last one ran, and its 
   const temporary_folder folder;
   auto spec = shell_task("until [ -e " + folder.file("end") + " ]; do sleep 0.01; done; exit 1", 3);
   spec.mutable_retry()->set_backoff_initial_ms(3'600'000);
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("waits");
   auto* const step = document.add_steps();
   step->set_name("one");

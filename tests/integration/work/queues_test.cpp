@@ -11,7 +11,6 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
 #include "tests/integration/support/slot_shares.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -85,8 +84,8 @@ TEST_CASE("all that waits in a queue is found by it, and moved by one command") 
 TEST_CASE("steps that wait can be moved, those of a plan by one command") {
   node server;
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition(
-      "steps: [{name: a, run: 'sleep 60'}, {name: b, run: 'true'}, {name: c, needs: [b], run: 'true'}]\n");
+  std::ofstream{file}
+      << "steps: [{name: a, run: 'sleep 60'}, {name: b, run: 'true'}, {name: c, needs: [b], run: 'true'}]\n";
   const auto plan = ask(server, {"plan", "submit", file.string()}).at("plan_id").get<std::string>();
   CHECK(ask(server, {"task", "move", "--plan", plan, "--to-queue", "night"}).at("changed") == 3);
   CHECK(ask(server, {"task", "reprioritize", "--plan", plan, "--priority", "7"}).at("changed") == 3);
@@ -192,7 +191,7 @@ TEST_CASE("an array has a unique key from its start to its end") {
 TEST_CASE("one plan of a unique key runs at a time") {
   node server;
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition("steps: [{name: a, run: 'true'}]\n");
+  std::ofstream{file} << "steps: [{name: a, run: 'true'}]\n";
   const auto submit = [&](std::vector<std::string> more) {
     more.insert(more.begin(), {"plan", "submit", "--unique", "deploy"});
     more.push_back(file.string());
@@ -294,7 +293,7 @@ TEST_CASE("steps of plans and tasks of schedules have what their queue says, too
   node server;
   REQUIRE(server.ctl({"queue", "create", "night", "--max-attempts", "7", "--run-timeout", "1m"}).status == 0);
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition("steps:\n  - {name: a, queue: night, run: 'true'}\n  - {name: b, run: 'true'}\n");
+  std::ofstream{file} << "steps:\n  - {name: a, queue: night, run: 'true'}\n  - {name: b, run: 'true'}\n";
   const auto plan = ask(server, {"plan", "submit", file.string()}).at("plan_id").get<std::string>();
   const auto steps = ask(server, {"task", "list", "--plan", plan, "--queue", "night"}).at("tasks");
   REQUIRE(steps.size() == 1);

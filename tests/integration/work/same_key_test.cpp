@@ -3,9 +3,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/integration/support/node_fixture.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -17,12 +15,12 @@ constexpr int status_already_exists = 13;
 
 std::string plan_file(const node& server, const std::string& name, const std::string& line) {
   const auto path = server.folder() / name;
-  std::ofstream{path} << with_edition("steps:\n- name: a\n  run: " + line + "\n");
+  std::ofstream{path} << "steps:\n- name: a\n  run: " + line + "\n";
   return path.string();
 }
 
 v1::PlanDocument chain_of(int steps, const std::string& last) {
-  v1::PlanDocument document = new_plan();
+  v1::PlanDocument document;
   document.set_name("chain");
   for (int i = 0; i < steps; ++i) {
     auto& step = *document.add_steps();

@@ -3,7 +3,6 @@
 #include <fstream>
 
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -154,9 +153,8 @@ TEST_CASE("the log of a plan or an array is that of its parts, each line with it
   CHECK(server.ctl({"task", "logs", array}).output == "[0] item 5\n[0] open\n[1] item 6\n[1] open\n");
 
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition(
-      "steps:\n- {name: build, run: 'echo built; echo warned >&2'}\n"
-      "- {name: test, needs: build, array: 1-2, run: 'echo ok $HIVE_ITEM'}\n");
+  std::ofstream{file} << "steps:\n- {name: build, run: 'echo built; echo warned >&2'}\n"
+                         "- {name: test, needs: build, array: 1-2, run: 'echo ok $HIVE_ITEM'}\n";
   const auto plan = ask(server, {"plan", "submit", file.string()})["plan_id"].get<std::string>();
   CHECK(server.ctl({"task", "logs", "--follow", "--only-stdout", plan}).output ==
         "[build] built\n[test[0]] ok 1\n[test[1]] ok 2\n");

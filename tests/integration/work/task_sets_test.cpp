@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -108,9 +107,8 @@ TEST_CASE("each option that says which tasks finds those, for every command that
   create(server, "fail", 4);
   create(server, "other", 3);
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition(
-      "failure_policy: continue\nsteps: [{name: bad, type: fail, retry: {max_attempts: 1}}, "
-      "{name: waits, type: other}]\n");
+  std::ofstream{file} << "failure_policy: continue\nsteps: [{name: bad, type: fail, retry: {max_attempts: 1}}, "
+                         "{name: waits, type: other}]\n";
   const auto plan = ask(server, {"plan", "submit", file.string()}).at("plan_id").get<std::string>();
   const auto worker = server.start_worker("w", 8);
   REQUIRE(eventually([&] { return count_of(server, "failed") == 5; }));

@@ -9,7 +9,6 @@
 #include "apps/hive-bench/nodes/free_ports.hpp"
 #include "tests/apps/hived/outgoing/receiver.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -109,12 +108,11 @@ TEST_CASE("a plan of shell steps is a trace, with each attempt and what the proc
   const node server({"--set", "tracing.endpoint=" + collector.url("/v1/traces")});
   const auto worker = server.start_process_worker("anna", 2);
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << with_edition(
-      "name: nightly\n"
-      "steps:\n"
-      "  - {name: fetch, run: 'printf %s \"$TRACEPARENT\"'}\n"
-      "  - {name: sum, needs: fetch, retry: {max_attempts: 2, backoff: 10ms},\n"
-      "     run: '[ \"$HIVE_ATTEMPT\" = 2 ]'}\n");
+  std::ofstream{file} << "name: nightly\n"
+                         "steps:\n"
+                         "  - {name: fetch, run: 'printf %s \"$TRACEPARENT\"'}\n"
+                         "  - {name: sum, needs: fetch, retry: {max_attempts: 2, backoff: 10ms},\n"
+                         "     run: '[ \"$HIVE_ATTEMPT\" = 2 ]'}\n";
   const auto plan = ask(server, {"plan", "submit", "--wait", file.string()});
   std::map<std::string, json> spans;  // by id
   const auto collect = [&](const std::vector<http::request>& posts) {
