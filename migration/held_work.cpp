@@ -55,6 +55,16 @@ void hold_old_label(workspace& work) {
   apply_or_throw(work, std::move(command));
 }
 
+/// The head of a definition has the size of each version.
+void note_size(core::table_transaction& tables, const v1::StoredDefinition& stored) {
+  auto head = core::read_definition_head(tables, stored.definition().name());
+  if (!head) return;
+  for (v1::DefinitionHead::Version& one : *head->mutable_versions()) {
+    if (one.definition().version() == stored.definition().version()) one.set_bytes(stored.ByteSizeLong());
+  }
+  tables.put(table::definition, stored.definition().name(), head->SerializeAsString());
+}
+
 /// Whether each firing would meet a definition that refuse_old_definitions() has refused.
 bool needs_refused_definition(const workspace& work, const v1::ScheduledWork& scheduled) {
   v1::BeginPlan plan = scheduled.create_plan().begin();
@@ -92,6 +102,7 @@ position refuse_old_definitions(workspace& work) {
                        core::in_quotes(stored.definition().name()) + " " + what_changed +
                        ": check its file, and apply it again");
     work.row_context().tables.put(table::definition_version, at, stored.SerializeAsString());
+    note_size(work.tables(), stored);
   });
 }
 

@@ -166,7 +166,9 @@ TEST_CASE("an old schedule that could differ is paused, and a triggered run is h
   old_data data;
   const v1::Worker worker = data.register_worker();
   const std::uint64_t id =
-      data.applied(schedule_command(stored_as::no_edition, could_differ ? templated_command : plain_command)).id();
+      data.applied(schedule_command(stored_as::no_edition, could_differ ? templated_command : plain_command))
+          .schedule()
+          .id();
   data.convert();
   CHECK(schedule_status(data, id).is_paused() == could_differ);
   CHECK_FALSE(schedule_status(data, id).is_paused_automatically());
@@ -177,7 +179,7 @@ TEST_CASE("an old schedule that could differ is paused, and a triggered run is h
 
 TEST_CASE("the pause of an old schedule keeps the reason that a user gave") {
   old_data data;
-  const std::uint64_t id = data.applied(schedule_command(stored_as::no_edition, templated_command)).id();
+  const std::uint64_t id = data.applied(schedule_command(stored_as::no_edition, templated_command)).schedule().id();
   v1::Command pause;
   pause.mutable_pause_schedule()->set_name("s");
   pause.mutable_pause_schedule()->set_is_paused(true);
@@ -193,7 +195,7 @@ TEST_CASE("an old definition with a command cannot be started or linked until it
   const std::string& text = has_command ? plain_command : function_step;
   old_data data;
   data.applied(define_command(stored_as::no_edition, text));
-  const std::uint64_t schedule = data.applied(schedule_command(stored_as::no_edition)).id();
+  const std::uint64_t schedule = data.applied(schedule_command(stored_as::no_edition)).schedule().id();
   data.convert();
   CHECK(core::read_definition(data.tables, "d", 1)->document().steps_size() == 1);
   CHECK(core::check_usable(*core::read_definition(data.tables, "d", 1)).has_value() == !has_command);

@@ -42,8 +42,8 @@ TEST_CASE("a tail is applied, and only the tasks that it has created lose their 
   data.convert();
 
   CHECK(state_of(data, earlier) == v1::TASK_STATE_LEASED);
-  CHECK(state_of(data, earlier + 1) == v1::TASK_STATE_QUEUED);
-  CHECK(state_of(data, earlier + 2) == v1::TASK_STATE_QUEUED);
+  CHECK(state_of(data, earlier + 1) == v1::TASK_STATE_SCHEDULED);
+  CHECK(state_of(data, earlier + 2) == v1::TASK_STATE_SCHEDULED);
   CHECK(data.applied(create_task_command()).id() > earlier + 1'000'000);
   const std::string range = to_string(task_id{earlier + 1}) + " to " + to_string(task_id{earlier + 2});
   CHECK_THAT(core::read_conversion_notice(data.tables).text,
