@@ -80,7 +80,7 @@ class plan_reader {
       read_head(root);
     }
     if (refused_) throw refusal{*std::move(refused_)};
-    if (plan_.size() == 0) refuse(map_reader{root, keys(), extension}.require("steps"), "must not be empty");
+    if (plan_.size() == 0) refuse(map_of(root).require("steps"), "must not be empty");
     graph_fault fault;
     if (!check_graph(plan_, fault)) refuse_graph(fault);
     uncache_side_effects(cached_by_default_, plan_);
@@ -93,11 +93,11 @@ class plan_reader {
   }
 
  private:
-  static constexpr std::string_view extension = "x-";
-
-  static std::vector<std::string> keys() {
-    return {"name",    "failure_policy", "deadline",        "max_parallel", "limits", "params",  "defaults", "steps",
-            "finally", "result",         "finally_timeout", "description",  "labels", "outputs", "strict",   "edition"};
+  static map_reader map_of(const field& root) {
+    const std::vector<std::string> keys{
+        "name",  "failure_policy", "deadline", "max_parallel",    "limits",      "params", "defaults",
+        "steps", "finally",        "result",   "finally_timeout", "description", "labels", "outputs"};
+    return {root, keys, "x-", {"strict", "edition"}};  // those two are for refuse_older_rules()
   }
 
   [[nodiscard]] std::string prefix() const { return in_place_ ? in_place_->path + "." : std::string{}; }
@@ -133,7 +133,7 @@ class plan_reader {
 
   void read_head(const field& root) {
     refuse_wfformat(root);
-    const map_reader map{root, keys(), extension};
+    const map_reader map = map_of(root);
     v1::PlanDocument& head = plan_.head();
     if (const auto name = map.find("name")) head.set_name(read_name(*name, limits.name_bytes_max));
     refuse_older_rules(map);
@@ -322,7 +322,7 @@ class plan_reader {
       refuse(find_step_key(map, why.field).value_or(map.where()), why.message);
     }
     const yaml_node root = walk([](std::size_t, const yaml_node&) {});
-    const map_reader map{root_of(root), keys(), extension};
+    const map_reader map = map_of(root_of(root));
     if (std::sscanf(why.field.c_str(), "parameters[%zu]", &index) == 1) {
       const field parameter = read_entries(map.require("params"))[index].second;
       if (!parameter.node.is_mapping()) refuse(parameter, why.message);

@@ -122,10 +122,12 @@ void check_scalar(const field& where) {
   if (!is_utf8(where.node.text())) refuse(where, "is not valid UTF-8");
 }
 
-map_reader::map_reader(field where, const std::vector<std::string>& known, std::string_view free_prefix)
+map_reader::map_reader(field where, const std::vector<std::string>& known, std::string_view free_prefix,
+                       const std::vector<std::string>& unlisted)
     : where_(std::move(where)), entries_(split_mapping(where_)) {
   for (const auto& [name, value] : entries_) {
     if (std::find(known.begin(), known.end(), name) != known.end()) continue;
+    if (std::ranges::contains(unlisted, name)) continue;
     if (!free_prefix.empty() && name.starts_with(free_prefix)) continue;
     const std::string near = suggestion(name, known);
     field key = value;

@@ -34,8 +34,9 @@ struct field {
 class map_reader {
  public:
   /// `known` is in the order that messages list it. With a `free_prefix`, keys that begin with it are nobody's
-  /// business.
-  map_reader(field where, const std::vector<std::string>& known, std::string_view free_prefix = {});
+  /// business. `unlisted` keys are allowed too, but no message suggests them.
+  map_reader(field where, const std::vector<std::string>& known, std::string_view free_prefix = {},
+             const std::vector<std::string>& unlisted = {});
 
   /// The value of a key, or nothing when the key is absent.
   [[nodiscard]] std::optional<field> find(std::string_view key) const;

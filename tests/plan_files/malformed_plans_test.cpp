@@ -1,7 +1,6 @@
 #include <catch2/catch.hpp>
 
 #include "plan_files/plan_files.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 
@@ -28,7 +27,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"step: []\n", "p.yaml:1: step: unknown key; did you mean 'steps'?", "step"},
     {"zzzzzz: 1\n",
      "p.yaml:1: zzzzzz: unknown key; valid keys: name, failure_policy, deadline, max_parallel, limits, params, "
-     "defaults, steps, finally, result, finally_timeout, description, labels, outputs, strict, edition",
+     "defaults, steps, finally, result, finally_timeout, description, labels, outputs",
      "zzzzzz"},
     {"name: a\nname: b\nsteps: []\n", "p.yaml:2: name: is given twice", "name"},
     {"name: [a]\nsteps: []\n", "p.yaml:1: name: must be text, not a list", "name"},
@@ -212,9 +211,7 @@ const std::vector<malformed_plan> malformed_plans = {
 TEST_CASE("every malformed plan is refused with its own message, line and path") {
   for (const malformed_plan& plan : malformed_plans) {
     INFO(plan.text);
-    // A mistake without a path is one in the file's syntax or shape, which a further key could change.
-    const auto document =
-        plan_files::read_plan(plan.path.empty() ? plan.text : test::with_edition(plan.text), "p.yaml");
+    const auto document = plan_files::read_plan(plan.text, "p.yaml");
     if (document) FAIL("was accepted");
     CHECK(document.failure().code == errc::invalid_argument);
     CHECK(document.failure().message == plan.message);
@@ -230,7 +227,7 @@ TEST_CASE("aliases that multiply are refused before they fill memory") {
     for (int k = 1; k < 10; ++k) text += ", " + below;
     text += "]\n";
   }
-  const auto document = plan_files::read_plan(test::with_edition(text), "p.yaml");
+  const auto document = plan_files::read_plan(text, "p.yaml");
   REQUIRE_FALSE(document.has_value());
   CHECK(document.failure().message.find("has more than 100000 values after expanding aliases") != std::string::npos);
 }
@@ -243,7 +240,7 @@ TEST_CASE("an alias that contains itself is refused") {
 
 TEST_CASE("deep nesting is refused, not followed") {
   const std::string text = "steps:\n- name: a\n  type: t\n  payload: " + std::string(100'000, '[') + "\n";
-  const auto document = plan_files::read_plan(test::with_edition(text), "p.yaml");
+  const auto document = plan_files::read_plan(text, "p.yaml");
   REQUIRE_FALSE(document.has_value());
   CHECK(document.failure().code == errc::invalid_argument);
   CHECK(document.failure().message == "p.yaml:4: is nested deeper than 100 levels");
@@ -252,7 +249,7 @@ TEST_CASE("deep nesting is refused, not followed") {
 TEST_CASE("a payload is nested less deeply than a file may be") {
   const std::string text =
       "steps:\n- name: a\n  type: t\n  payload: " + std::string(70, '[') + std::string(70, ']') + "\n";
-  const auto document = plan_files::read_plan(test::with_edition(text), "p.yaml");
+  const auto document = plan_files::read_plan(text, "p.yaml");
   REQUIRE_FALSE(document.has_value());
   CHECK(document.failure().message.find("is nested deeper than 64 levels") != std::string::npos);
 }
@@ -265,7 +262,7 @@ TEST_CASE("mappings that merge each other again and again take no time") {
             "], a" + std::to_string(i) + ": 1}\n";
   }
   text += "steps:\n- {name: a, type: t, payload: *m59}\n";
-  const auto document = plan_files::read_plan(test::with_edition(text), "p.yaml");
+  const auto document = plan_files::read_plan(text, "p.yaml");
   if (!document) FAIL(document.failure().message);
   CHECK(document->size() == 1);
 }
