@@ -13,21 +13,21 @@
 
 namespace hive::core {
 
-/// A machine over tables in memory, with a clock that the test turns by hand. Keeps the log. Its plans have edition
-/// 2028 if its rules level knows that.
+/// A machine over tables in memory, with a clock that the test turns by hand. Keeps the log, and sets the flags of
+/// plans as the node does.
 class machine_fixture {
  public:
   explicit machine_fixture(core_limits limits = {}, std::uint32_t level = rules_level_max)
       : limits_(limits), rules(limits) {
     REQUIRE(rules.load(tables).has_value());
-    if (level != rules_level_min) REQUIRE(is_ok(raise_rules(level).status()));
+    if (level != 0) REQUIRE(is_ok(raise_rules(level).status()));
   }
-  /// Only for tests of older data.
+  /// At level 0, the folder is new and its rules were never raised.
   explicit machine_fixture(std::uint32_t level) : machine_fixture({}, level) {}
 
   v1::Outcome apply(v1::Command command) {
     command.set_time_unix_ms(now);
-    test::set_plan_flags(command, rules.rules_level() >= level_23);
+    test::set_plan_flags(command);
     log.push_back(command);
     out.clear();
     return rules.apply(command, tables, out);

@@ -58,7 +58,7 @@ v1::TaskSpec command_generator::some_spec() {
     spec.mutable_retry()->set_backoff_max_ms(static_cast<std::int64_t>(random_.below(2000)));
   }
   if (has_limits_) ask_for_limits(spec);
-  if (uses_resources()) ask_for_resources(spec);
+  if (has_resources_) ask_for_resources(spec);
   return spec;
 }
 
@@ -131,7 +131,7 @@ void command_generator::fill_limit_command(v1::Command& command) {
       v1::Limit& set = *command.mutable_set_limit()->mutable_limit();
       if (!random_.is_one_in(20)) set.set_name(name);
       // The model has no reservations: tests/core/sharing/reload_test.cpp tries them with random commands.
-      if (model_.has_level_20()) set.set_reserve_after_ms(86'400'000);
+      set.set_reserve_after_ms(86'400'000);
       set.set_max_running(static_cast<std::uint32_t>(random_.below(4)));
       if (random_.is_one_in(3)) set.set_total(1 + static_cast<std::uint32_t>(random_.below(3)));
       if (random_.is_one_in(3)) *set.mutable_rate() = some_rate();
@@ -157,7 +157,7 @@ void command_generator::fill_create(v1::CreateTask& command) {
     command.set_content_hash(random_.below(3));
   }
   // The model does not know lost work, which changes the outcome that a function is kept by.
-  if (model_.has_outcome_retention() && !has_journals_ && random_.is_one_in(4)) {
+  if (!has_journals_ && random_.is_one_in(4)) {
     const auto some_ms = [this] { return 1'500 * static_cast<std::int64_t>(random_.below(4)); };
     spec.mutable_retention()->set_completed_ms(some_ms());
     spec.mutable_retention()->set_failed_ms(some_ms());
@@ -254,7 +254,7 @@ void command_generator::fill_register(v1::RegisterWorker& command) {
   if (!random_.is_one_in(3)) spec.add_capabilities("y");
   if (random_.is_one_in(3)) spec.add_task_types("a");
   describe_code(spec);
-  if (uses_resources()) offer_resources(spec);
+  if (has_resources_) offer_resources(spec);
   if (has_limits_ && random_.is_one_in(4)) spec.add_queues(random_.is_one_in(2) ? "night" : "default");
   if (random_.is_one_in(2)) {
     auto& label = *spec.add_labels();
@@ -307,7 +307,7 @@ void command_generator::fill_worker_command(v1::Command& command) {
       end.set_worker_id(some_worker());
       end.set_is_lost(!random_.is_one_in(3));
       if (random_.is_one_in(5)) end.set_session(1 + random_.below(2));
-      if (!model_.isolates_blockers() || end.is_lost()) break;
+      if (end.is_lost()) break;
       for (const auto& [id, task] : model_.tasks()) {
         if (is_held(task) && task.worker == end.worker_id()) end.set_blocker_task_id(id);
       }
@@ -351,9 +351,7 @@ void command_generator::fill_task_command(v1::Command& command) {
 }
 
 v1::Command command_generator::next() {
-  if (!has_resources_.has_value() && model_.has_level_20())
-    has_resources_ = has_step_timers_ && has_limits_ && !is_about_one_plan_ && random_.is_one_in(2);
-  if (auto command = uses_resources() ? next_of_resources() : std::nullopt) return *command;
+  if (auto command = has_resources_ ? next_of_resources() : std::nullopt) return *command;
   // In every third sequence one plan, driven by hand, gets further than it would among everything else.
   if (is_about_one_plan_ && !random_.is_one_in(4)) return next_of_plan();
   constexpr std::array<std::uint64_t, 5> steps_ms{1, 10, 500, 3000, 70'000};
@@ -363,8 +361,8 @@ v1::Command command_generator::next() {
   command.set_time_unix_ms(random_.is_one_in(30) ? time_ - 5000 : time_);
   if (has_limits_ && random_.is_one_in(8)) {
     fill_limit_command(command);
-    if (uses_resources() && command.has_delete_queue()) command.mutable_tick()->set_limit(1000);
-    if (uses_resources() && command.has_set_queue())
+    if (has_resources_ && command.has_delete_queue()) command.mutable_tick()->set_limit(1000);
+    if (has_resources_ && command.has_set_queue())
       command.mutable_set_queue()->mutable_queue()->set_reserve_after_ms(86'400'000);
     return command;
   }

@@ -12,19 +12,19 @@ namespace hive::test {
 /// attempts and sessions, malformed fields, times that go back.
 class command_generator {
  public:
-  /// `has_step_timers`: steps and plans may have timeouts and deadlines. `has_limits`: the rules know limits and
-  /// queues.
+  /// `has_step_timers`: steps and plans may have timeouts and deadlines. `has_limits`: there are limits and queues.
   command_generator(random_source& random, const task_model& model, bool has_step_timers, bool has_limits)
       : random_(random),
         model_(model),
         has_step_timers_(has_step_timers),
         has_limits_(has_limits),
-        is_about_one_plan_(random.is_one_in(3)) {}
+        is_about_one_plan_(random.is_one_in(3)),
+        has_resources_(has_step_timers && has_limits && !is_about_one_plan_ && random.is_one_in(2)) {}
 
   v1::Command next();
-  /// Mostly commands about durable functions, and otherwise next(). Needs rules level 20.
+  /// Mostly commands about durable functions, and otherwise next().
   v1::Command next_with_journals();
-  /// The same, with functions that meet bugs and outages, and keep their limits. Needs rules level 23.
+  /// The same, with functions that meet bugs and outages, and keep their limits.
   v1::Command next_with_workflows();
   /// The same, with signals that start tasks, requests, published state, streams and cached journals.
   v1::Command next_with_messages();
@@ -37,7 +37,6 @@ class command_generator {
   std::optional<v1::Command> next_of_resources();
   void ask_for_resources(v1::TaskSpec& spec);
   void offer_resources(v1::WorkerSpec& spec);
-  [[nodiscard]] bool uses_resources() const { return has_resources_.value_or(false); }
   std::uint64_t some_task();
   std::uint64_t some_held_task();
   std::uint64_t some_worker();
@@ -73,7 +72,7 @@ class command_generator {
   bool has_step_timers_;
   bool has_limits_;
   bool is_about_one_plan_;
-  std::optional<bool> has_resources_;  // decided at level 20, so that the commands of earlier levels stay the same
+  bool has_resources_;
   bool has_journals_ = false;
   bool has_versions_ = false;  // workers differ in their journal level and version
   int queues_set_ = 0;

@@ -19,7 +19,7 @@ namespace hive::test {
 ///
 ///     name:                 starts a rule; the rule `command` is the root
 ///       text                an alternative, indented by two spaces; deeper lines continue it
-///       [20] 3* text        exists from rules level 20 on, and has weight 3; both are optional
+///       [24] 3* text        exists from rules level 24 on, and has weight 3; both are optional
 ///       -                   the empty alternative
 ///
 ///     @name@                expands a rule, or else asks for a variable, such as @task.id@

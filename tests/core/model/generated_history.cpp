@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "core/machine/commands.hpp"
+#include "base/schema_fields.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/revision.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 namespace hive::test {
 namespace {
@@ -60,7 +61,10 @@ v1::Command generated_history::generate() {
   const command_grammar::variables lookup = [this](const std::string& name) { return variable(name); };
   while (true) {
     picked_.clear();
-    if (auto command = grammar_.generate(random_, machine_.rules_level(), lookup)) return *std::move(command);
+    auto command = grammar_.generate(random_, machine_.rules_level(), lookup);
+    if (!command) continue;
+    set_plan_flags(*command);
+    return *std::move(command);
   }
 }
 
@@ -152,8 +156,8 @@ generated_history::record generated_history::pick_task(const std::vector<v1::Tas
 }
 
 std::vector<std::uint32_t> known_levels() {
-  std::vector<std::uint32_t> levels{core::rules_level_min};
-  for (std::uint32_t level = 19; level <= core::rules_level_max; ++level) levels.push_back(level);
+  std::vector<std::uint32_t> levels;
+  for (std::uint32_t level = core::rules_level_min; level <= core::rules_level_max; ++level) levels.push_back(level);
   return levels;
 }
 
@@ -169,7 +173,7 @@ std::vector<std::string> missing_commands(std::uint32_t level, const std::set<v1
   for (int i = 0; i < bodies.field_count(); ++i) {
     v1::Command command;
     v1::Command::GetReflection()->MutableMessage(&command, bodies.field(i));
-    if (core::level_of(command) > level || (command.has_raise_rules() && level == core::rules_level_min)) continue;
+    if (needed_level(command) > level) continue;
     if (!succeeded.contains(command.body_case())) missing.emplace_back(bodies.field(i)->name());
   }
   return missing;

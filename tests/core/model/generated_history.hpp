@@ -16,14 +16,13 @@ namespace hive::test {
 
 /// A state machine that is driven by the command grammar, which refers to the machine's own records.
 ///
-/// This class and the grammar are also compiled against released versions (scripts/dev/releases/record-release), so
-/// they use only interfaces that every release since storage format 2 has.
+/// scripts/dev/releases/record-release also compiles this class and the grammar against a release.
 class generated_history {
  public:
-  /// Starts with empty tables, at the lowest rules level.
+  /// Starts with empty tables, whose rules were never raised.
   generated_history(command_grammar& grammar, std::uint64_t seed);
 
-  /// Generates a command that the current rules level knows, without applying it.
+  /// Generates a command that the current rules level knows, without applying it. Its plans have the plan flags.
   v1::Command generate();
   /// Applies the command and flushes the machine.
   v1::Outcome apply(const v1::Command& command);
@@ -59,8 +58,7 @@ std::vector<std::uint32_t> known_levels();
 /// The command that raises the rules to `level`.
 v1::Command raise_command(std::uint32_t level);
 
-/// The names of the schema's commands that `level` knows and that are not in `succeeded`. RaiseRules does not count at
-/// the lowest level, which it leaves.
+/// The names of the schema's commands that `level` knows and that are not in `succeeded`.
 std::vector<std::string> missing_commands(std::uint32_t level, const std::set<v1::Command::BodyCase>& succeeded);
 
 }  // namespace hive::test

@@ -64,8 +64,8 @@ void fill_handle_record(random_source& random, const model_journal& journal, v1:
   }
 }
 
-/// Adds the fields of level 21 to a report, or replaces its body with a record of that level.
-void add_level_21_fields(random_source& random, const model_journal& journal, v1::TaskReport& report) {
+/// Adds the fields of journal level 21 to a report, or replaces its body with a record of that level.
+void add_workflow_fields(random_source& random, const model_journal& journal, v1::TaskReport& report) {
   if (report.has_failed() && random.is_one_in(2))
     *report.mutable_journal()->mutable_rejected_signal() = message_of({v1::JournalKey::KIND_SIGNAL, "go", 1});
   if (!report.record().has_call() && !report.has_failed() && random.is_one_in(5)) {
@@ -153,7 +153,7 @@ void command_generator::fill_journal_report(v1::Command& command, std::uint64_t 
   }
   const auto holder = model_.workers().find(task.worker);
   if (holder != model_.workers().end() && holder->second.spec.journal_level() >= 21)
-    add_level_21_fields(random_, journal, report);
+    add_workflow_fields(random_, journal, report);
   const std::uint32_t seen = random_.is_one_in(2) ? journal.last_number : below_32(random_, journal.last_number + 2);
   if (report.has_record()) report.mutable_record()->set_seen_number(seen);
   if (random_.is_one_in(8))

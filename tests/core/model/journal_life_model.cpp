@@ -47,14 +47,12 @@ expectation task_model::signal_task(const v1::SignalTaskRequest& command) {
   if (keeper_of(command.unique_key()) != 0) return refuse(errc::failed_precondition);
   if (task == nullptr) return refuse(errc::not_found);
   model_journal& journal = task->journal;
-  // Below level 21, an idempotency key outlives one restart. From then on it lasts a day, which no sequence does.
+  // An idempotency key lasts a day, which no sequence does.
   const auto sent = journal.signal_keys.find(command.idempotency_key());
-  if (sent != journal.signal_keys.end() && rules_level_ >= 21)
-    return sent->second.name == command.name() ? accept(id, true) : refuse(errc::already_exists);
-  if (sent != journal.signal_keys.end() && sent->second.generation + 1 >= journal.generation) return accept(id, true);
+  if (sent != journal.signal_keys.end())
+    return sent->second == command.name() ? accept(id, true) : refuse(errc::already_exists);
   if (is_final(task->state)) return refuse(errc::failed_precondition);
-  if (!command.idempotency_key().empty())
-    journal.signal_keys[command.idempotency_key()] = {journal.generation, command.name()};
+  if (!command.idempotency_key().empty()) journal.signal_keys[command.idempotency_key()] = command.name();
   deliver(id, command.name(), command.value());
   return accept(id);
 }
@@ -154,7 +152,7 @@ void task_model::cancel_children(std::uint64_t id) {
 
 bool task_model::is_cancel_coming(std::uint64_t id) const {
   const model_parent& link = tasks_.at(id).parent;
-  if (rules_level_ < 21 || link.task == 0 || link.is_detached) return false;
+  if (link.task == 0 || link.is_detached) return false;
   const auto found = tasks_.find(link.task);
   const auto unwanted = unwanted_children_.find(link.task);
   if (unwanted != unwanted_children_.end() && std::count(unwanted->second.begin(), unwanted->second.end(), id) != 0)

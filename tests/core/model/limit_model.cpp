@@ -228,10 +228,9 @@ void task_model::linger(std::uint64_t id) {
   bool is_bounded = has_request(task.spec);
   for (const auto& asked : limit_model::asks_of(task.spec))
     is_bounded = is_bounded || limits_and_queues_.settings_of(asked.first).max_running != 0;
-  if (!has_level_20() || !is_bounded) return;
+  if (!is_bounded) return;
   abandon(id);
-  lingering_.push_back({task.spec, id, task.worker, task.attempt, now_ + limits_.cancel_grace_ms,
-                        rules_level_ < 21 ? task.grant : model_grant{}});
+  lingering_.push_back({task.spec, id, task.worker, task.attempt, now_ + limits_.cancel_grace_ms});
   arm(lingering_.back().due, core::timer_kind::cancel_grace, id);
 }
 
@@ -273,7 +272,7 @@ expectation task_model::limit_command(const v1::Command& command) {
   } else if (!limits_and_queues_.delete_queue(command.delete_queue().name(), now_)) {
     return refuse(errc::not_found);
   }
-  if (has_level_20()) limits_and_queues_.apply_new_rates(before, now_);
+  limits_and_queues_.apply_new_rates(before, now_);
   return answer;
 }
 

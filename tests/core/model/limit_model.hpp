@@ -43,7 +43,7 @@ class limit_model {
   void hold(const limit_name& name, std::int64_t until, std::int64_t now);
   void tick(std::int64_t now);
 
-  /// From level 20 on: what keys have taken in advance at the rates of `before` is paid off at their present rates.
+  /// What keys have taken in advance at the rates of `before` is paid off at their present rates.
   void apply_new_rates(const limit_model& before, std::int64_t now);
   void set_limit(const v1::Limit& limit, std::int64_t now);
   bool delete_limit(const std::string& name, std::int64_t now);

@@ -154,7 +154,7 @@ void task_model::pass_signals_on(std::uint64_t id) {
   model_task& task = tasks_.at(id);
   model_messages& messages = task.messages;
   if (messages.has_readers()) last_holders_[task.spec.unique().key()] = id;
-  if (task.state != v1::TASK_STATE_COMPLETED || rules_level_ < 21) return;
+  if (task.state != v1::TASK_STATE_COMPLETED) return;
 
   std::map<std::string, std::uint32_t> dropped;
   for (const auto& [key, signal] : closed_in_order(task.journal)) {

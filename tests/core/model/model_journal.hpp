@@ -71,12 +71,6 @@ struct model_stop {
   std::uint32_t first_number = 0;  // of the first canceled entry; 0: the function has not been told
 };
 
-/// The signal that was first sent with an idempotency key.
-struct model_signal_key {
-  std::uint32_t generation = 0;
-  std::string name;
-};
-
 struct model_journal {
   bool exists = false;
   std::uint32_t generation = 0;
@@ -94,7 +88,7 @@ struct model_journal {
   std::uint32_t failed_number = 0;  // of the entry that ended the task
   std::optional<std::uint32_t> suspended_position;
   std::uint32_t published_position = 0;
-  std::map<std::string, model_signal_key> signal_keys;
+  std::map<std::string, std::string> signal_keys;  // the name of the signal that was first sent with each
 
   [[nodiscard]] bool is_parked() const { return bugs != 0 || parked_tries != 0; }
   [[nodiscard]] bool has_failing_entry() const {

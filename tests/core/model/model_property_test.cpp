@@ -18,7 +18,6 @@
 #include "tests/core/model/command_generator.hpp"
 #include "tests/core/model/message_checks.hpp"
 #include "tests/core/model/task_model.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 
 // Random command sequences against a simple model. After each command: the machine's answer, every task's state,
 // reason, attempt, holder and journal, every worker's and plan's state, and the invariants. After each sequence: the
@@ -185,7 +184,6 @@ class sequence {
                      : about_ == subject::workflows ? generator.next_with_workflows()
                      : has_journals_                ? generator.next_with_journals()
                                                     : generator.next();
-      set_plan_flags(command);
       // In small steps the model, which does all at once, sees only the end of them.
       if (is_chunked_) drain(command.time_unix_ms());
       apply(command);
@@ -204,7 +202,6 @@ class sequence {
     log_.push_back(command);
     effects out;
     if (!is_ok(machine_.apply(command, tables_, out).status())) fail("the level of the rules cannot be raised");
-    model_.set_rules_level(rules_level_max);
     machine_.flush(tables_);
   }
 

@@ -1,6 +1,7 @@
 // The commands about plans that command_generator makes.
 #include <algorithm>
 
+#include "base/plan_flags.hpp"
 #include "tests/core/model/command_generator.hpp"
 
 namespace hive::test {
@@ -26,6 +27,7 @@ v1::PlannedStep command_generator::some_step(std::uint32_t index) {
 }
 
 void command_generator::fill_begin(v1::BeginPlan& command) {
+  set_plan_flags(*command.mutable_document());
   if (random_.is_one_in(3)) {
     command.set_parent_task_id(some_task());
   } else {

@@ -161,7 +161,7 @@ void task_model::go_visible(std::uint64_t id) {
   for (std::uint32_t i = 0; i < plan.step_count; ++i) {
     auto& step = tasks_[plan.first_step + i];
     step.spec = plan.arrived[i].task();
-    if (has_level_20()) step.spec.mutable_labels()->MergeFrom(tasks_.at(id).spec.labels());  // for holds
+    step.spec.mutable_labels()->MergeFrom(tasks_.at(id).spec.labels());  // for holds
     step.created = plan.arrived_at[i];
     step.plan = id;
     step.state = v1::TASK_STATE_BLOCKED;

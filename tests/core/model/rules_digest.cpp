@@ -1,13 +1,14 @@
 #include "tests/core/model/rules_digest.hpp"
-#include "core/records/event_rows.hpp"
 
 #include "core/checker/check.hpp"
+#include "core/records/event_rows.hpp"
+#include "core/state/rules_level.hpp"
+#include "core/tables/worded_rows.hpp"
 #include "tests/core/model/generated_history.hpp"
 
 namespace hive::test {
 namespace {
 
-constexpr std::uint32_t last_worded_level = 19;
 constexpr std::uint64_t history_count = 120;
 constexpr int history_commands = 300;
 constexpr int lower_level_commands = 60;
@@ -30,11 +31,11 @@ void collect_expression_errors(const core::table_reader& tables, std::set<std::s
 
 }  // namespace
 
-void add_tables(fnv_digest& digest, const core::table_reader& tables, std::uint32_t level) {
+void add_tables(fnv_digest& digest, const core::table_reader& tables) {
   for (std::size_t i = 0; i < core::table_count; ++i) {
     const auto where = static_cast<core::table>(i);
     // Where shared rows end depends on the wording, so their events count one by one.
-    if (where == core::table::event && level > last_worded_level) {
+    if (where == core::table::event) {
       core::scan_events(tables, 0, [&](const v1::Event& event) {
         digest.add(core::without_wording(where, event.SerializeAsString()));
         return true;
@@ -43,7 +44,7 @@ void add_tables(fnv_digest& digest, const core::table_reader& tables, std::uint3
     }
     tables.scan(where, "", [&](std::string_view key, std::string_view row) {
       digest.add(key);
-      digest.add(level <= last_worded_level ? std::string{row} : core::without_wording(where, row));
+      digest.add(core::without_wording(where, row));
       return true;
     });
   }
@@ -54,13 +55,13 @@ rules_fingerprint fingerprint_rules(command_grammar& grammar, std::uint32_t leve
   fnv_digest digest;
   for (std::uint64_t seed = 1; seed <= history_count; ++seed) {
     generated_history history{grammar, seed};
-    for (const std::uint32_t next : known_levels()) {
-      if (next == known_levels().front() || next > level) continue;
-      if (seed % 2 == 0) run_commands(history, lower_level_commands, digest);
-      history.apply(raise_command(next));
+    if (seed % 2 == 0 && level > core::rules_level_min) {
+      history.apply(raise_command(level - 1));
+      run_commands(history, lower_level_commands, digest);
     }
+    history.apply(raise_command(level));
     run_commands(history, history_commands, digest);
-    add_tables(digest, history.tables(), level);
+    add_tables(digest, history.tables());
     found.succeeded.insert(history.succeeded().begin(), history.succeeded().end());
     collect_expression_errors(history.tables(), found.expression_errors);
     const v1::CheckResponse checked = core::check(history.tables());

@@ -8,15 +8,6 @@
 #include "core/tables/table.hpp"
 #include "tests/core/model/command_grammar.hpp"
 
-// Release 1.0.0, which this file is also compiled against, has no such header.
-#if __has_include("core/tables/worded_rows.hpp")
-#include "core/tables/worded_rows.hpp"
-#else
-namespace hive::core {
-inline std::string without_wording(table, std::string_view row) { return std::string{row}; }
-}  // namespace hive::core
-#endif
-
 namespace hive::test {
 
 /// FNV-1a over a sequence of byte strings.
@@ -32,8 +23,8 @@ class fnv_digest {
   std::uint64_t value_ = 14695981039346656037ULL;
 };
 
-/// Adds every row of every table. From level 20 on, texts that hive words are left out, as in a member's own digest.
-void add_tables(fnv_digest& digest, const core::table_reader& tables, std::uint32_t level);
+/// Adds every row of every table. Texts that hive words are left out, as in a member's own digest.
+void add_tables(fnv_digest& digest, const core::table_reader& tables);
 
 /// The result of a fixed set of generated histories.
 struct rules_fingerprint {
@@ -43,7 +34,7 @@ struct rules_fingerprint {
   std::set<std::string> violations;         // found by the consistency check
 };
 
-/// Runs the histories of one rules level. Half of them first run at the lower levels, as an upgraded cluster has.
+/// Runs the histories of one rules level. Half of them first run at the level before it, as an upgraded cluster has.
 rules_fingerprint fingerprint_rules(command_grammar& grammar, std::uint32_t level);
 
 }  // namespace hive::test

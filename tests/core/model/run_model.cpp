@@ -38,7 +38,7 @@ void task_model::choose_run(model_task& task, const v1::WorkerSpec& worker) cons
 }
 
 void task_model::fix_run(model_task& task) const {
-  if (rules_level_ < 21 || task.run.is_fixed) return;
+  if (task.run.is_fixed) return;
   task.run.is_fixed = true;
   if (task.run.version.empty()) task.run.version = workers_.at(task.worker).spec.version();
 }

@@ -137,8 +137,7 @@ void task_model::take_away(std::uint64_t id, bool is_lost, bool was_alone) {
   if (!is_lost) return return_task(id, false);
   if (task.state == v1::TASK_STATE_LEASED) return requeue(id, v1::REASON_WORKER_LOST);
   ++task.workers_lost;
-  const bool is_blamed = was_alone || !has_level_20();
-  if (task.workers_lost >= limits_.poison_workers_lost && is_blamed)
+  if (task.workers_lost >= limits_.poison_workers_lost && was_alone)
     return finish(id, v1::TASK_STATE_FAILED, v1::REASON_POISON);
   requeue(id, v1::REASON_WORKER_LOST);
 }
@@ -297,14 +296,14 @@ expectation task_model::move_task(const v1::MoveTask& command) {
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
   const bool ends_pause = task->journal.is_parked() && command.has_delay_ms() && command.delay_ms() == 0;
-  const bool ends_backoff = rules_level_ >= 22 && task->plan != 0 && task->reason == v1::REASON_RETRY_BACKOFF &&
-                            command.has_delay_ms() && command.delay_ms() == 0;
+  const bool ends_backoff =
+      task->plan != 0 && task->reason == v1::REASON_RETRY_BACKOFF && command.has_delay_ms() && command.delay_ms() == 0;
   if ((ends_pause || ends_backoff) && command.queue().empty() && !command.has_priority()) return retry_parked(id);
   if (task->is_parent || is_held(task->state) || is_final(task->state)) return refuse(errc::failed_precondition);
   if (command.has_delay_ms() && task->plan != 0 && !ends_pause) return refuse(errc::failed_precondition);
   const bool is_only_delay = command.queue().empty() && !command.has_priority();
   const auto delayed_until = task->spec.delay_ms() > 0 ? task->created + task->spec.delay_ms() : 0;
-  if (rules_level_ >= 23 && is_only_delay && task->reason == v1::REASON_SUSPENDED &&
+  if (is_only_delay && task->reason == v1::REASON_SUSPENDED &&
       std::max(task->spec.not_before_unix_ms(), delayed_until) <= now_) {
     const auto sleeps_longer = [&](const model_entry_key& key) {
       return kind_of(key) == v1::JournalKey::KIND_SLEEP &&

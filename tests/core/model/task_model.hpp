@@ -100,7 +100,6 @@ struct model_lingering {
   std::uint64_t worker = 0;
   std::uint32_t attempt = 0;
   std::int64_t due = 0;
-  model_grant grant;
 };
 
 /// An attempt that was ended without its worker. It still holds its resources.
@@ -130,11 +129,6 @@ class task_model {
   explicit task_model(core::core_limits limits) : limits_(limits) {}
 
   expectation apply(const v1::Command& command);
-  /// Until this is called, the model follows the rules of level 19 and below.
-  void set_rules_level(std::uint32_t level) { rules_level_ = level; }
-  [[nodiscard]] bool has_level_20() const { return rules_level_ >= 20; }
-  [[nodiscard]] bool isolates_blockers() const { return rules_level_ >= 23; }
-  [[nodiscard]] bool has_outcome_retention() const { return rules_level_ >= 22; }
 
   [[nodiscard]] const std::map<std::uint64_t, model_task>& tasks() const { return tasks_; }
   [[nodiscard]] const std::map<std::uint64_t, model_worker>& workers() const { return workers_; }
@@ -212,7 +206,7 @@ class task_model {
   bool takes_tasks(std::uint64_t worker);
   bool admit_suspect(std::uint64_t worker, std::uint64_t id);
   void arm(std::int64_t due, core::timer_kind kind, std::uint64_t id) {
-    if (kind == core::timer_kind::retention && rules_level_ >= 22) due += (1'000 - due % 1'000) % 1'000;
+    if (kind == core::timer_kind::retention) due += (1'000 - due % 1'000) % 1'000;
     timers_.emplace(due, kind, id);
   }
   void arm_total(std::uint64_t id);
@@ -244,7 +238,7 @@ class task_model {
   /// Those that have not ended and are not detached.
   [[nodiscard]] std::vector<std::uint64_t> children_of(std::uint64_t id) const;
   void cancel_children(std::uint64_t id);
-  /// Whether a cancel of an ancestor is on its way to this child, which from level 21 then starts nothing.
+  /// Whether a cancel of an ancestor is on its way to this child, which then starts nothing.
   [[nodiscard]] bool is_cancel_coming(std::uint64_t id) const;
   /// Takes a queued task out of the queue for that reason. False: it may start.
   bool hold_for_cancel(std::uint64_t id);
@@ -313,7 +307,6 @@ class task_model {
   std::vector<std::uint64_t> steps_of(std::uint64_t plan) const;
 
   core::core_limits limits_;
-  std::uint32_t rules_level_ = 0;
   limit_model limits_and_queues_;
   std::int64_t now_ = 0;
   std::int64_t applied_ = 0;

@@ -25,7 +25,7 @@ void task_model::request_cancel(std::uint64_t id, v1::Reason reason, std::int64_
 
 void task_model::time_out(std::uint64_t id, v1::Reason timeout) {
   auto& task = tasks_.at(id);
-  if (!has_level_20() || !is_held(task.state) || task.worker == 0) return end_timed_out(id, timeout);
+  if (!is_held(task.state) || task.worker == 0) return end_timed_out(id, timeout);
   limit_grace(id, 0);
   if (task.is_cancel_requested) return;
   if (task.reason != v1::REASON_TIMED_OUT || timeout == v1::REASON_TOTAL_TIMEOUT) task.timeout = timeout;
@@ -52,7 +52,7 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
     case timer_kind::queue_timeout:
       if (task.state == v1::TASK_STATE_QUEUED && timeouts.queue_ms() > 0) {
         const auto since = limits_and_queues_.waits_since(task.spec, task.queued);
-        const std::int64_t wait_ms_min = !since && rules_level_ >= 21 ? 1'000 : 0;
+        const std::int64_t wait_ms_min = since ? 0 : 1'000;
         const std::int64_t due = since.value_or(now_) + std::max(timeouts.queue_ms(), wait_ms_min);
         if (since && due <= now_) {
           finish(id, v1::TASK_STATE_FAILED, v1::REASON_QUEUE_TIMEOUT);
@@ -96,10 +96,9 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
 expectation task_model::tick() {
   const auto end = timers_.lower_bound({now_ + 1, core::timer_kind{}, 0});
   const std::vector<std::tuple<std::int64_t, core::timer_kind, std::uint64_t>> due{timers_.begin(), end};
-  if (!has_level_20()) timers_.erase(timers_.begin(), end);
   limits_and_queues_.tick(now_);
   for (const auto& [at, kind, id] : due) {
-    if (has_level_20()) timers_.erase({at, kind, id});
+    timers_.erase({at, kind, id});
     if (kind == core::timer_kind::journal_due) {
       fire_journal_timer(id);
     } else if (kind == core::timer_kind::child_sweep) {

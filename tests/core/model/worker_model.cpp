@@ -61,7 +61,7 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   if (end_undoing(id, report)) return accept(id);
   const bool is_timed_out = task.reason == v1::REASON_TIMED_OUT;
   if (is_timed_out && task.timeout == v1::REASON_RUN_TIMEOUT && report.returned().is_untouched() &&
-      task.state == v1::TASK_STATE_LEASED && task.returns < 3 && rules_level_ >= 23) {
+      task.state == v1::TASK_STATE_LEASED && task.returns < 3) {
     return_task(id, true);
     return accept(id);
   }
@@ -197,7 +197,7 @@ expectation task_model::reclaim_leases(const v1::ReclaimLeases& command) {
 
 void task_model::abandon(std::uint64_t id) {
   const model_task& task = tasks_.at(id);
-  if (rules_level_ < 21 || !is_held(task.state) || task.worker == 0 || !has_request(task.spec)) return;
+  if (!is_held(task.state) || task.worker == 0 || !has_request(task.spec)) return;
   abandoned_.push_back({id, task.worker, task.attempt, now_ + 86'400'000, task.grant});
   arm(abandoned_.back().due, core::timer_kind::worker_retention, task.worker);
 }
@@ -223,18 +223,13 @@ std::optional<model_grant> task_model::find_room(std::uint64_t worker, const mod
   for (const auto& [id, other] : tasks_) {
     if (is_held(other.state) && other.worker == worker) taken.add(other.grant);
   }
-  for (const model_lingering& one : lingering_) {
-    if (one.worker == worker) taken.add(one.grant);
-  }
   for (const model_abandoned& one : abandoned_) {
     if (one.worker == worker) taken.add(one.grant);
   }
   return allot(task.spec, task.failures, taker.spec, taken);
 }
 
-bool task_model::is_suspect(const model_task& task) const {
-  return has_level_20() && task.workers_lost >= limits_.poison_workers_lost;
-}
+bool task_model::is_suspect(const model_task& task) const { return task.workers_lost >= limits_.poison_workers_lost; }
 
 bool task_model::takes_tasks(std::uint64_t worker) {
   std::uint64_t& isolated = workers_.at(worker).isolated_task;

@@ -65,7 +65,7 @@ void task_model::park_caller(std::uint64_t child) {
 
 bool task_model::hurry_steps(std::uint64_t id) {
   model_task& task = tasks_.at(id);
-  if (rules_level_ < 22 || task.reason != v1::REASON_SUSPENDED) return false;
+  if (task.reason != v1::REASON_SUSPENDED) return false;
   std::set<std::pair<std::int64_t, model_entry_key>> due;
   for (const auto& [key, entry] : task.journal.entries) {
     if (entry.is_open() && entry.due != 0) due.emplace(entry.due, key);

@@ -18,6 +18,9 @@ inline void set_plan_flags(v1::Command& command) {
   if (command.has_create_plan()) set(*command.mutable_create_plan());
   if (command.has_child_plan()) set(*command.mutable_child_plan());
   if (command.define_plan().has_create_plan()) set(*command.mutable_define_plan()->mutable_create_plan());
+  if (command.define_plan().has_document()) set_plan_flags(*command.mutable_define_plan()->mutable_document());
+  if (command.set_schedule().spec().has_plan())
+    set_plan_flags(*command.mutable_set_schedule()->mutable_spec()->mutable_plan());
   if (command.set_schedule().has_plan()) set(*command.mutable_set_schedule()->mutable_plan());
 }
 

@@ -56,11 +56,9 @@ class counting_tables final : public table_transaction {
 /// their names. The tables are checked after every command unless is_checking is switched off.
 class plan_fixture {
  public:
-  /// Only tests of older data name a `level`. Their worker has no features.
   explicit plan_fixture(core_limits limits = {}, std::uint32_t level = rules_level_max) : rules(limits) {
     REQUIRE(rules.load(tables));
-    if (level != rules_level_min) raise_to(level);
-    if (level >= level_23) worker_features = known_worker_features();
+    raise_to(level);
     register_worker({});
   }
   void raise_to(std::uint32_t level) {
@@ -161,7 +159,6 @@ class plan_fixture {
     return command;
   }
   std::uint64_t create(v1::PlanDocument made, std::uint64_t parent = 0, const std::string& key_name = {}) {
-    if (made.has_guarded_inputs() && rules.rules_level() < level_23) made = test::without_edition(std::move(made));
     return adopt(applied(create_command(std::move(made), parent, key_name)));
   }
   /// Further calls by step name mean the plan of this outcome.
@@ -364,7 +361,7 @@ class plan_fixture {
   machine rules;
   effects out;
   v1::Worker worker;
-  std::vector<std::string> worker_features;  // of the workers that register_worker() makes
+  std::vector<std::string> worker_features = known_worker_features();  // for register_worker()
   std::vector<v1::Event> events;
   std::uint64_t plan = 0;
   std::map<std::string, std::uint64_t> ids;               // step name -> task
