@@ -87,26 +87,6 @@ TEST_CASE("units count, and more than there are is refused") {
   CHECK(refused.status().message() == "the task asks for 5 units, but limit \"mem\" allows only 4");
 }
 
-TEST_CASE("before the rules know limits whatever a task says of them changes nothing") {
-  machine_fixture hive{rules_level_min};
-  auto wanted = limit_fixture::asking({"gpu", "gpu"});
-  wanted.mutable_limits(0)->set_units(0);
-  wanted.set_queue(std::string(1000, 'x'));
-  wanted.mutable_unique()->set_key("k");
-  wanted.mutable_fairness()->set_weight(5000);
-  const auto first = hive.created(wanted);
-  const auto second = hive.created(wanted);
-  auto spec = machine_fixture::worker_spec("w");
-  spec.add_queues("");
-  const auto worker = hive.register_worker(spec).worker();
-  CHECK(hive.leased(worker, 2) == std::vector<std::uint64_t>{first, second});
-  CHECK_FALSE(hive.status(first).has_limits());
-  auto said = machine_fixture::report(first, 1);
-  said.mutable_failed()->set_hold_limits_ms(-1);
-  CHECK(is_ok(hive.say(worker, said).status()));
-  CHECK(hive.tables.size(table::unique) + hive.tables.size(table::fair_key) + hive.tables.size(table::limit_key) == 0);
-}
-
 TEST_CASE("two people who change a limit at the same time do not undo each other's change") {
   limit_fixture hive;
   REQUIRE(is_ok(hive.set("gpu", 2).status()));

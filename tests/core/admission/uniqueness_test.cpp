@@ -185,10 +185,9 @@ TEST_CASE("when the newer one that waits is canceled, the key is again with the 
 }
 
 TEST_CASE("retrying a replaced task does not strand the task that took its place") {
-  const std::uint32_t retry_level = GENERATE(as<std::uint32_t>{}, level_20, rules_level_max);
   const bool ends_first = GENERATE(false, true);
-  CAPTURE(retry_level, ends_first);
-  limit_fixture hive{retry_level};
+  CAPTURE(ends_first);
+  limit_fixture hive;
   const v1::TaskSpec restart = unique(v1::Unique::ACTIVE, v1::Unique::RESTART, 1000);
   const auto stopping = hive.created(restart);
   REQUIRE(hive.lease_count() == 1);
@@ -196,7 +195,6 @@ TEST_CASE("retrying a replaced task does not strand the task that took its place
   const auto waiting = hive.created(restart);
   hive.now += 1000;  // the key expires
   REQUIRE(is_ok(hive.retry(replaced).status()));
-  if (retry_level == level_20) REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
   if (ends_first) REQUIRE(is_ok(hive.cancel(replaced).status()));
   const auto newest = hive.created(restart);
   REQUIRE(is_ok(hive.confirm_cancel(hive.worker, stopping).status()));

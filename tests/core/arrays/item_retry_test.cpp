@@ -60,13 +60,6 @@ TEST_CASE("a retry of a completed array runs only its failed items") {
   CHECK(on.retry_step("array").status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
 }
 
-TEST_CASE("level 19 still refuses to retry an item or a completed array") {
-  item_retry_fixture on{level_19};
-  on.run_array(2);
-  CHECK(on.retry_step("array").status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
-  CHECK(on.retry_step("[0]").status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
-}
-
 TEST_CASE("a retry of an item runs that item alone, and its array ends anew") {
   item_retry_fixture on;
   const bool was_completed = GENERATE(true, false);

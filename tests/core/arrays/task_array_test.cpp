@@ -7,8 +7,8 @@
 #include "core/checker/check.hpp"
 #include "core/machine/commands.hpp"
 #include "core/queries/queries.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
+#include "tests/core/machine/old_rows.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -246,21 +246,13 @@ TEST_CASE("combinations that would take more room than their values are refused"
   CHECK(hive.tables.size(table::array) == 0);
 }
 
-TEST_CASE("before arrays came a task with items is one without them") {
-  machine_fixture hive{rules_level_min};
-  const std::uint64_t task = hive.created(array_of(3));
-  CHECK(hive.status(task).state() == v1::TASK_STATE_QUEUED);
-  hive.raise_rules(rules_level_max);
+TEST_CASE("a task that was stored with items before arrays came is one without them") {
+  machine_fixture hive;
+  const std::uint64_t task = hive.created();
+  test::rewrite_row<v1::TaskSpec>(hive.tables, table::task_spec, task,
+                                  [](v1::TaskSpec& spec) { *spec.mutable_fan_out() = array_of(3).fan_out(); });
   CHECK(hive.leased(hive.registered(), 4) == std::vector{task});
   expect_consistent(hive);
-}
-
-TEST_CASE("an older rules level does not know arrays, and their commands say so") {
-  v1::Command command;
-  *command.mutable_create_task()->mutable_spec() = array_of(3);
-  CHECK(level_of(command) == level_19);
-  command.mutable_create_task()->mutable_spec()->clear_fan_out();
-  CHECK(level_of(command) == rules_level_min);
 }
 
 TEST_CASE("an array that runs can be moved: what has not started, or comes back, starts elsewhere") {

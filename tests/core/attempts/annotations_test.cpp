@@ -4,6 +4,7 @@
 #include "core/machine/commands.hpp"
 #include "core/queries/queries.hpp"
 #include "tests/core/admission/limit_fixture.hpp"
+#include "tests/core/machine/old_rows.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -128,12 +129,13 @@ TEST_CASE("the time of the last change follows every kind of change") {
   }
 }
 
-TEST_CASE("a task of an earlier rules level shows its latest time as that of its last change") {
-  machine_fixture hive{rules_level_min};
+TEST_CASE("a task that release 1.0.0 stored shows its latest time as that of its last change") {
+  machine_fixture hive;
   const auto id = hive.created();
   hive.now += 10;
   hive.cancel(id);
-  CHECK(hive.status(id).updated_unix_ms() == 0);
+  test::rewrite_row<v1::TaskStatus>(hive.tables, table::task_status, id,
+                                    [](v1::TaskStatus& status) { status.clear_updated_unix_ms(); });
   CHECK(get_task(hive.tables, {id}, false, false)->status().updated_unix_ms() == hive.now);
 }
 
@@ -254,20 +256,4 @@ TEST_CASE("published events have any subject, which filters select") {
   CHECK(page->events(0).task().metadata() == R"({"source":"shop"})");
   event.set_subject(std::string(257, 's'));
   CHECK(hive.apply(command).status().field() == "task.subject");
-}
-
-TEST_CASE("commands with the fields of rules level 20 need that level") {
-  std::vector<v1::Command> commands(8);
-  commands[0].mutable_create_task()->mutable_spec()->set_description("d");
-  commands[1].mutable_update_task_status()->set_stage("");
-  commands[2].mutable_update_task_status()->set_force(true);
-  commands[3].mutable_create_plan()->add_steps()->mutable_task()->set_stage("s");
-  commands[4].mutable_set_schedule()->mutable_spec()->mutable_task()->add_annotations();
-  commands[5].mutable_publish_event()->mutable_workflow()->set_subject("s");
-  commands[6].mutable_start_bulk_change()->mutable_change()->mutable_filter()->set_stage("s");
-  commands[7].mutable_set_webhook()->mutable_webhook()->mutable_filter()->add_subjects("s");
-  for (const auto& command : commands) {
-    CAPTURE(command.ShortDebugString());
-    CHECK(level_of(command) == level_20);
-  }
 }

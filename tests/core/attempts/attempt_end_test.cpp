@@ -13,7 +13,7 @@ namespace {
 
 /// A task that is leased to a worker of version v1.
 struct attempt_end_fixture : machine_fixture {
-  explicit attempt_end_fixture(std::uint32_t level = rules_level_max) : machine_fixture(level) {
+  attempt_end_fixture() {
     worker = worker_of("v1");
     task = created();
     REQUIRE(leased(worker).size() == 1);
@@ -96,16 +96,6 @@ TEST_CASE_METHOD(attempt_end_fixture, "each attempt keeps the version of its own
   REQUIRE(leased(worker_of(next)).size() == 1);
   CHECK(status(task).worker_version() == next);
   CHECK(status(task).past_attempts(0).worker_version() == "v1");
-}
-
-TEST_CASE("below their level, attempts record neither version nor outcome") {
-  attempt_end_fixture old{level_21};
-  CHECK(old.out.events.back().task().worker_version().empty());
-  old.run_for_70_ms();
-  old.fail(old.worker, old.task, 1, true);
-  CHECK(old.endings().empty());
-  CHECK(old.status(old.task).worker_version().empty());
-  CHECK(old.status(old.task).past_attempts(0).worker_version().empty());
 }
 
 TEST_CASE("events that differ in their run time share a pattern") {

@@ -1,4 +1,4 @@
-// What workers say of themselves and of their failures, from rules level 20 on.
+// What workers say of themselves and of their failures.
 #include <catch2/catch.hpp>
 
 #include "core/queries/queries.hpp"

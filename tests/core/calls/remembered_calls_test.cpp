@@ -86,14 +86,12 @@ TEST_CASE("the oldest calls make room for new ones") {
   CHECK(on.violations() == 0);
 }
 
-TEST_CASE("a call is not remembered below level 21, or beyond the size limits") {
-  call_table_fixture old(level_20);
-  CHECK_FALSE(is_ok(old.remember("first").status()));
+TEST_CASE("a call is not remembered beyond the size limits") {
   call_table_fixture on;
   CHECK_FALSE(is_ok(on.remember("").status()));
   CHECK_FALSE(is_ok(on.remember(std::string(stored_call_id_bytes_max + 1, 'i')).status()));
   CHECK_FALSE(is_ok(on.remember("large", call_answer_bytes_max).status()));
-  CHECK(old.tables.size(table::call) + on.tables.size(table::call) == 0);
+  CHECK(on.tables.size(table::call) == 0);
 }
 
 TEST_CASE("the checker finds a remembered call that has lost a row") {

@@ -3,7 +3,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/edition.hpp"
 #include "core/cron/calendar.hpp"
 
 namespace {
@@ -26,7 +25,7 @@ std::string times_in_2027(const std::vector<std::string>& lines, const std::stri
 
 }  // namespace
 
-TEST_CASE("the cron spellings of other schedulers fire at the same times, once all nodes know them") {
+TEST_CASE("the cron spellings of other schedulers fire at the same times") {
   const auto [line, same, zone] = GENERATE(table<std::string, std::string, std::string>({
       {"0 1/6 * * *", "0 1,7,13,19 * * *", ""},
       {"0 1-23/24 * * *", "0 1 * * *", ""},
@@ -41,8 +40,6 @@ TEST_CASE("the cron spellings of other schedulers fire at the same times, once a
   CAPTURE(line);
   CHECK_THAT(times_in_2027({line}), Catch::StartsWith("2027"));
   CHECK(times_in_2027({line}) == times_in_2027({same}, zone));
-  const hive::edition_scope mixed_cluster{hive::edition::first};
-  CHECK_THAT(times_in_2027({line}), Catch::Contains("until all nodes of the cluster are upgraded"));
 }
 
 TEST_CASE("a schedule has one time zone, and utc may be written in lower case") {

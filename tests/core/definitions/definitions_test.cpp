@@ -4,7 +4,6 @@
 
 #include "core/machine/commands.hpp"
 #include "core/records/definition_rows.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/schedules/schedule_fixture.hpp"
 
 namespace hive::core {
@@ -93,16 +92,6 @@ TEST_CASE_METHOD(schedule_fixture,
   removal.mutable_delete_definition()->set_name("d");
   REQUIRE(is_ok(apply(removal).status()));
   CHECK(tables.size(table::file_tree_use) == 0);
-}
-
-TEST_CASE("definitions need rules level 20") {
-  v1::Command schedule;
-  *schedule.mutable_set_schedule()->mutable_spec() = schedule_of_version(0);
-  v1::Command run;
-  run.mutable_begin_plan()->set_definition("d");
-  CHECK(level_of(define_command("1")) == level_20);
-  CHECK(level_of(schedule) == level_20);
-  CHECK(level_of(run) == level_20);
 }
 
 }  // namespace hive::core

@@ -94,15 +94,6 @@ TEST_CASE_METHOD(deliveries_fixture, "a random key of 32 hex digits counts as ch
   CHECK(class_for("3f2b8c1d9e7a4b60a5c4000000000007") == history_class::completed);
 }
 
-TEST_CASE("the rules of level 21 accept a queue with any fallback_attempts, like 1.2.0") {
-  machine_fixture old{level_21};
-  v1::Command command;
-  v1::Queue& queue = *command.mutable_set_queue()->mutable_queue();
-  queue.set_name("night");
-  queue.mutable_retry()->set_fallback_attempts(1'001);
-  CHECK(is_ok(old.apply(command).status()));
-}
-
 TEST_CASE_METHOD(deliveries_fixture, "a create warns if the holder of its key waits in another queue") {
   v1::Command command;
   v1::TaskSpec& made = *command.mutable_create_task()->mutable_spec() = holder_spec();

@@ -395,18 +395,4 @@ TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed"
   CHECK(task(id).state() == (is_canceled ? v1::TASK_STATE_CANCELED : v1::TASK_STATE_FAILED));
 }
 
-TEST_CASE("rules level 22 ignores the fields of persistent work and arguments") {
-  journal_fixture hive{level_22};
-  const auto id = hive.run();
-  v1::TaskReport made = hive.step_report(id, journal_fixture::step_named("mail"), "", v1::JournalEntry::OUTCOME_FAILED);
-  made.mutable_record()->mutable_step()->set_has_timed_out(true);
-  made.mutable_record()->set_arguments("[1]");
-  CHECK(hive.recorded(id, made).timed_out_tries() == 0);
-  CHECK(hive.entries(id).at(0).arguments().empty());
-  made = hive.record_of(id, journal_fixture::call_named("child"));
-  made.mutable_record()->mutable_call()->mutable_task()->set_type("child");
-  made.mutable_record()->mutable_call()->set_is_persistent(true);
-  CHECK_FALSE(hive.task(hive.recorded(id, made).child_task_id()).parent().is_persistent());
-}
-
 }  // namespace hive::core

@@ -426,15 +426,6 @@ TEST_CASE_METHOD(resolution_fixture, "a resolution needs a step, and either a va
   CHECK_THAT(refused(run(of_type("plain")), "pay"), Contains("no step"));
 }
 
-TEST_CASE("no step is resolved or offered below rules level 23") {
-  journal_fixture hive{level_22};
-  const auto id = hive.run();
-  hive.give_up(id, hive.fail_step(id, "pay").number());
-  CHECK_THAT(hive.apply(resolve_command(id, "pay", "7")).status().message(), Contains("rules level 23"));
-  const auto why = explain_task(hive.tables.inner, task_id{id}, hive.now, [](worker_id) { return worker_liveness{}; });
-  CHECK_THAT(why->DebugString(), !Contains("task resolve") && Contains("If it had none, retry it"));
-}
-
 TEST_CASE_METHOD(resolution_fixture, "a plan goes on with the result of a resolved step") {
   create(document(chain(3)));
   lease();

@@ -67,14 +67,6 @@ TEST_CASE_METHOD(deliveries_fixture, "a message with the wrong times is refused"
   CHECK(refusal_of(id, wait_report(id, ask_named(), 1)) == "invalid_argument record.deliver");
 }
 
-TEST_CASE("messages need rules level 22") {
-  journal_fixture hive{level_21};
-  const auto id = hive.run();
-  v1::TaskReport made = hive.record_of(id, journal_fixture::step_named("send"));
-  made.mutable_record()->mutable_deliver()->set_task_id(id);
-  CHECK(hive.send(id, made).status().field() == "record.deliver");
-}
-
 TEST_CASE_METHOD(delayed_fixture, "a message stays within the scope of its sender's plan, also after a delay") {
   v1::Command command = create_command(document({{"a"}}));
   command.mutable_caller()->set_name("token shop");

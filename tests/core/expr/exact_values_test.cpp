@@ -1,9 +1,8 @@
-// What the second edition adds to expressions.
+// Numbers keep their spelling in expressions, and values can be marked as code.
 #include <string>
 
 #include <catch2/catch.hpp>
 
-#include "base/edition.hpp"
 #include "core/expr/spelling.hpp"
 #include "tests/core/expr/map_scope.hpp"
 
@@ -62,12 +61,6 @@ TEST_CASE("the string functions refuse what has no answer, or is too large") {
   CHECK_THAT(evaluated("bool('yes')"), Catch::Contains("neither true nor false"));
   CHECK_THAT(evaluated("a.replace('', a)", R"({"a": ")" + std::string(5'000, 'a') + "\"}"),
              Catch::StartsWith("resource_exhausted"));
-}
-
-TEST_CASE("the first edition respells numbers, and lacks the newer functions") {
-  const edition_scope stored{edition::first};
-  CHECK(evaluated("v", R"({"v": 3.10})") == "3.1");
-  CHECK_THAT(evaluated("raw('a')"), Catch::Contains("no function 'raw' until all nodes of the cluster are upgraded"));
 }
 
 }  // namespace hive::test

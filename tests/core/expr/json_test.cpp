@@ -4,7 +4,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/edition.hpp"
 #include "core/expr/notation/number_text.hpp"
 
 using namespace hive;
@@ -74,16 +73,12 @@ TEST_CASE("numbers without point and exponent are integers, others doubles") {
   CHECK(expr::read_json("2e0", cost)->is_double());
   CHECK(expr::read_json("-9223372036854775808", cost)->is_int());
   CHECK(rewritten("[9223372036854775807, 1e-999, -0]") == "[9223372036854775807,1e-999,-0]");
-  const edition_scope stored{edition::first};
-  CHECK(rewritten("[9223372036854775807, 1e-999, -0]") == "[9223372036854775807,0,0]");
 }
 
-TEST_CASE("a key twice is an error, and in the first edition also a number that does not fit") {
+TEST_CASE("a key twice is an error, but a number of any size is not") {
   CHECK_THAT(rewritten(R"({"a": 1, "a": 2})"), Catch::EndsWith("appears twice"));
-  const edition_scope stored{edition::first};
-  CHECK(rewritten("9223372036854775808") ==
-        "invalid_argument: invalid JSON at byte 1: the integer does not fit 64 bits; write it as a string");
-  CHECK(rewritten("[1e999]") == "invalid_argument: invalid JSON at byte 2: the number is beyond the range of a double");
+  CHECK(rewritten("9223372036854775808") == "9223372036854775808");
+  CHECK(rewritten("[1e999]") == "[1e999]");
   CHECK(rewritten(R"({"a": 1, "\u0061": 2})") ==
         "invalid_argument: invalid JSON at byte 10: the key 'a' appears twice");
 }

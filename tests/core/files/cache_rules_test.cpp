@@ -9,8 +9,6 @@ namespace hive::core {
 namespace {
 
 struct cache_fixture : current_plan_fixture {
-  using current_plan_fixture::current_plan_fixture;
-
   /// Cached steps that all do the same work, apart from their needs.
   static v1::PlanDocument twins(const std::vector<step>& steps) {
     v1::PlanDocument made = document(steps, v1::FAILURE_POLICY_CONTINUE);
@@ -46,30 +44,15 @@ struct cache_fixture : current_plan_fixture {
     REQUIRE(is_ok(retry_step("each[1]").status()));
     lease();
   }
-  [[nodiscard]] bool is_join_stale() const {
-    return have_needs_changed(tables.inner, task_id{ids.at("join")}, status("join"));
+  [[nodiscard]] bool is_join_stale(bool has_lineage) const {
+    v1::TaskStatus join = status("join");
+    if (!has_lineage) join.clear_lineage();
+    return have_needs_changed(tables.inner, task_id{ids.at("join")}, join);
   }
   [[nodiscard]] v1::FileStoreStatus totals() const { return read_file_ledger(tables.inner).totals(); }
 };
 
 }  // namespace
-
-TEST_CASE("a plan keeps the cache key of the level at which it was submitted") {
-  cache_fixture on{level_20};
-  const v1::PlanDocument made = test::without_edition(cache_fixture::twins({{"a"}, {"b", {"a"}}}));
-  on.create(made);
-  REQUIRE(on.run_all() == step_names{"a", "b"});
-  v1::PlanDocument forced = made;
-  forced.add_no_cache("a");
-  on.create(forced);
-  on.raise_to(rules_level_max);
-  CHECK(on.run_all() == step_names{"a"});
-  on.create(made);
-  CHECK(on.run_all() == step_names{"a", "b"});
-  CHECK(on.status("b").cache().changed().empty());
-  on.create(made);
-  CHECK(on.run_all().empty());
-}
 
 TEST_CASE_METHOD(cache_fixture, "a cached step does not wait for a twin that cannot start, which takes its result") {
   v1::PlanDocument made = twins({{"held"}, {"free"}});
@@ -180,17 +163,17 @@ TEST_CASE_METHOD(cache_fixture, "the cache does not store a result whose need wa
 }
 
 TEST_CASE("the lineage tells whether a retried need has changed, and without one every later retry counts") {
-  const std::uint32_t level = GENERATE(as<std::uint32_t>{}, level_20, rules_level_max);
-  cache_fixture on{level};
+  const bool has_lineage = GENERATE(false, true);  // release 1.1.0 stored none
+  cache_fixture on;
   on.run_until_join(false);
   on.run_all();
-  CHECK_FALSE(on.is_join_stale());
+  CHECK_FALSE(on.is_join_stale(has_lineage));
   on.retry_item();
   on.fail("each[1]");
-  CHECK(on.is_join_stale() == (level == level_20));
+  CHECK(on.is_join_stale(has_lineage) == !has_lineage);
   on.retry_item();
   on.complete("each[1]");
-  CHECK(on.is_join_stale());
+  CHECK(on.is_join_stale(has_lineage));
   on.purge();
   on.tick_all();
   CHECK(on.tables.size(table::cache) == 0);

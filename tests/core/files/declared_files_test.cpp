@@ -1,16 +1,18 @@
+#include <format>
 #include <string>
 #include <utility>
 
 #include "base/file_tree.hpp"
 #include "core/machine/entry_budget.hpp"
 #include "core/records/file_rows.hpp"
+#include "tests/core/machine/old_rows.hpp"
 #include "tests/core/plans/current_plan_fixture.hpp"
 
 namespace hive::core {
 namespace {
 
 struct output_fixture : current_plan_fixture {
-  explicit output_fixture(std::uint32_t level = rules_level_max) : current_plan_fixture(level) {
+  output_fixture() {
     register_file_worker();
     stored = upload("stored");
   }
@@ -114,28 +116,27 @@ TEST_CASE_METHOD(output_fixture, "a sub-plan's output has the size of the stored
   CHECK(gathered().bytes() == 12);
 }
 
-TEST_CASE("an output without a file that level 20 has stored fails its plan at level 21") {
-  output_fixture hive{level_20};
-  hive.is_checking = false;
+TEST_CASE_METHOD(output_fixture, "an output without a file that release 1.1.0 has stored fails its plan") {
+  is_checking = false;  // the rewritten rows keep their holds
+  const auto lose_output = [this](std::uint64_t id) {
+    test::rewrite_row<v1::TaskResult>(tables, table::task_result, id, [this](v1::TaskResult& left) {
+      left.mutable_files(0)->mutable_file()->set_tree(missing);
+    });
+  };
   const bool is_last_missing = GENERATE(false, true);
-  hive.create_finding_plan();
-  hive.find(is_last_missing ? hive.stored.tree() : hive.missing);
-  hive.tick_all();
-  hive.find(is_last_missing ? hive.missing : hive.stored.tree());
-  v1::Command tick;
-  tick.mutable_tick()->set_limit(1'000);
-  REQUIRE(hive.apply(tick).status().code() == v1::ERROR_CODE_INTERNAL);
-  hive.tick_all();
-  REQUIRE(hive.plan_state() == v1::PLAN_STATE_RUNNING);
-
-  hive.raise_to(rules_level_max);
-  hive.tick_all();
-  CHECK(hive.plan_state() == v1::PLAN_STATE_FAILED);
-  CHECK_THAT(hive.plan_status().reason_text(),
+  create_finding_plan();
+  find(stored.tree());
+  tick_all();
+  const std::uint64_t first_item = status("each").array_id();
+  if (!is_last_missing) lose_output(first_item);
+  find(stored.tree());
+  if (is_last_missing) lose_output(task(first_item + 1).sub_plan().plan_id());
+  tick_all();
+  CHECK(plan_state() == v1::PLAN_STATE_FAILED);
+  CHECK_THAT(plan_status().reason_text(),
              Catch::Contains(is_last_missing ? "item 1: outputs.model: there is no file"
                                              : "outputs.model of item 0: there is no file"));
-  CHECK(hive.tables.size(table::failed_timer) == 0);
-  hive.expect_consistent();
+  CHECK(tables.size(table::failed_timer) == 0);
 }
 
 TEST_CASE_METHOD(output_fixture, "a step whose input names no stored file fails before a worker gets it") {
@@ -153,12 +154,7 @@ TEST_CASE_METHOD(output_fixture, "a step whose input names no stored file fails 
   CHECK(plan_state() == v1::PLAN_STATE_FAILED);
 }
 
-TEST_CASE("a large array gathers its outputs in several commands, with the result that level 20 gets in one") {
-  output_fixture at_once{level_20};
-  at_once.run_large_array();
-  at_once.complete_item(output_fixture::large_items - 1);
-  REQUIRE(at_once.state("each") == v1::TASK_STATE_COMPLETED);
-
+TEST_CASE("a large array gathers all its outputs, in several commands") {
   output_fixture hive;
   hive.run_large_array();
   hive.complete_item(output_fixture::large_items - 1);
@@ -167,8 +163,12 @@ TEST_CASE("a large array gathers its outputs in several commands, with the resul
   if (GENERATE(false, true)) hive.fail("other");  // the plan fails, but the array has done its work
   CHECK(hive.tick_all() >= 2);
   CHECK(hive.state("each") == v1::TASK_STATE_COMPLETED);
-  CHECK(hive.gathered().tree() == at_once.gathered().tree());
-  CHECK(require_listing(hive.tables.inner, hive.gathered().tree()).entries(0).path() == "0001/out.txt");
+  const v1::TreeListing listing = require_listing(hive.tables.inner, hive.gathered().tree());
+  REQUIRE(listing.entries_size() == output_fixture::large_items - 1);  // the first item has failed
+  for (int item = 1; item < output_fixture::large_items; ++item) {
+    CHECK(listing.entries(item - 1).path() == std::format("{:04}/out.txt", item));
+    CHECK(listing.entries(item - 1).pieces(0) == sha256_hex("item " + std::to_string(item)));
+  }
 }
 
 TEST_CASE_METHOD(output_fixture, "an item that is retried while its array gathers is part of the gathered output") {

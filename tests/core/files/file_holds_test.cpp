@@ -17,7 +17,7 @@ constexpr std::int64_t month_ms = 30LL * 24 * 3'600'000;
 
 /// A file is a folder with one empty file, whose name tells it from the others.
 struct holds_fixture : journal_fixture {
-  explicit holds_fixture(std::uint32_t level = rules_level_max) : journal_fixture(level) { register_file_worker(); }
+  holds_fixture() { register_file_worker(); }
 
   static v1::TreeListing listing_of(const std::string& name) {
     v1::TreeListing listing;
@@ -169,33 +169,6 @@ TEST_CASE_METHOD(holds_fixture, "a restart keeps a listed file that the payload 
   const std::uint64_t id = run(made);
   restart(id, GENERATE(as<std::string>{}, R"({"tree":")" + file_of("listed").tree() + R"("})", "\x01 binary"));
   CHECK(kept() == step_names{"listed"});
-}
-
-TEST_CASE("the raise to level 21 protects what level 20 stored, and deletes nothing before it has seen it all") {
-  holds_fixture on{level_20};
-  const std::uint64_t function = on.run();
-  on.do_step(function, "old", on.upload("erased journal"));
-  on.restart(function, on.upload("restart payload"));
-  on.do_step(function, "new", on.upload("live journal"));
-  for (int i = 0; i < 6; ++i) on.create_task("large", holds_fixture::with_payload(std::string(1'000'000, '1')));
-  const std::uint64_t last =
-      on.create_task("last", holds_fixture::with_payload(on.upload("last payload") + std::string(1'000, ' ')));
-  on.upload("unnamed");
-  while (on.is_queued(last)) on.take();
-  on.now += upload_hold_ms + 1;  // the timers of all uploads are due before that of the sweep
-
-  on.raise_to(level_21);
-  REQUIRE(are_holds_incomplete(on.tables.inner));
-  CHECK(on.may_read(last, "last payload"));
-  on.tick();
-  CHECK(on.tables.size(table::file_tree) == 5);
-  CHECK(on.kept() == step_names{"last payload", "live journal", "restart payload"});
-  CHECK_FALSE(on.tables.get(table::meta, hold_sweep_key));
-
-  on.restart(function, "{}");
-  CHECK(on.kept() == step_names{"last payload"});
-  on.finish(last);
-  on.expect_empty_store();
 }
 
 TEST_CASE_METHOD(holds_fixture, "the checker finds a hold that is missing, and one that no value explains") {

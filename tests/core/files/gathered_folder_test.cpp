@@ -176,10 +176,4 @@ TEST_CASE_METHOD(parts_fixture, "an output says so if a path is too long with it
   expect_consistent();
 }
 
-TEST_CASE_METHOD(parts_fixture, "a plan with named items needs level 21") {
-  CHECK(level_of(create_command(test::without_edition(written))) == level_20);
-  array().mutable_fan_out()->set_name_by("${{ item }}");
-  CHECK(level_of(create_command(test::without_edition(written))) == level_21);
-}
-
 }  // namespace hive::core

@@ -18,9 +18,7 @@ using entry_texts = std::vector<std::string>;
 /// Plays the worker of an app, whose workflows have the types "function", "parent" and "t" (plan steps). The checker
 /// runs after every command.
 struct journal_fixture : current_plan_fixture {
-  /// Only tests of older data name a `level`. Their worker knows no workflows.
   explicit journal_fixture(std::uint32_t level = rules_level_max) : current_plan_fixture(level) {
-    if (level < level_23) return;
     v1::WorkerSpec made = worker.spec();
     test::set_app_fields(made);
     for (const char* const type : {"function", "parent", "t"}) test::add_workflow(made, type);

@@ -1,4 +1,4 @@
-// The records of rules level 21: digests and positions, and opening, withdrawing and signaling.
+// The records of journal level 21: digests and positions, and opening, withdrawing and signaling.
 #include <catch2/catch.hpp>
 #include <string>
 
@@ -57,17 +57,6 @@ TEST_CASE_METHOD(handles_fixture, "a record with a wrong new field is refused by
   *made.mutable_suspended()->add_shielded_signals() = signal_named("t");
   CHECK(refusal_of(id, made) == "invalid_argument suspended.shielded_signals[0]");
   CHECK(texts(id) == entry_texts{"call child open"});
-}
-
-TEST_CASE("below rules level 21 the new records are refused") {
-  journal_fixture old{level_20};
-  const auto id = old.run();
-  v1::TaskReport made = old.record_of(id, journal_fixture::step_named("a"));
-  made.mutable_record()->mutable_open();
-  CHECK(old.send(id, made).status().field() == "record.open");
-  CHECK_FALSE(old.task(id).has_journal());
-  old.raise_to(level_21);
-  CHECK(old.recorded(id, made).number() == 0);
 }
 
 TEST_CASE_METHOD(journal_fixture, "an older worker gets a journal until it holds something that it would misread") {
@@ -293,14 +282,6 @@ TEST_CASE_METHOD(handles_fixture, "a completed task's message names its unfinish
   }
   finish(id);
   CHECK(task(id).reason_text() == expected);
-}
-
-TEST_CASE("below rules level 21 a completed task's message names no children") {
-  journal_fixture old{level_20};
-  const auto id = old.run();
-  old.call(id, journal_fixture::of_type("child"));
-  old.finish(id);
-  CHECK(old.task(id).reason_text().empty());
 }
 
 }  // namespace hive::core

@@ -155,18 +155,17 @@ TEST_CASE_METHOD(signals_fixture, "a task that has too many keys forgets the old
   CHECK_FALSE(pay(id, "oldest").is_replay());
 }
 
-TEST_CASE("a signal's key that was stored at rules level 20 keeps working") {
-  journal_fixture old{level_20};
-  const auto id = old.run();
-  const v1::Command command = journal_fixture::signal_command(id, "pay", "1", "k");
-  old.applied(command);
-  CHECK(old.apply(journal_fixture::signal_command(id, "ship", "1", "k")).is_replay());
-  CHECK(old.tables.size(table::signal_key) == 0);
-  old.raise_to(level_21);
+TEST_CASE_METHOD(journal_fixture, "a signal's key that release 1.1.0 has stored keeps working") {
+  const auto id = run();
+  signal(id, "pay");
+  const journal_id next_generation{id, task(id).journal().generation() + 1};
+  tables.put(table::journal_index, index_prefix(next_generation, journal_part::signal_key).bytes("k"), key{}.u32(1));
+  CHECK(applied(signal_command(id, "ship", "1", "k")).is_replay());
+  CHECK(tables.size(table::signal_key) == 0);
   v1::TaskReport restart;
   restart.mutable_restarted();
-  old.sent(id, restart);
-  CHECK(old.applied(command).is_replay());
+  sent(id, restart);
+  CHECK(applied(signal_command(id, "pay", "1", "k")).is_replay());
 }
 
 TEST_CASE_METHOD(signals_fixture,

@@ -199,16 +199,6 @@ TEST_CASE_METHOD(journal_fixture, "a journal is purged with its task, in batches
   CHECK(tables.size(table::journal) + tables.size(table::journal_index) == 0);
 }
 
-TEST_CASE("the commands of journals need rules level 20") {
-  v1::Command command;
-  command.mutable_report()->mutable_record();
-  CHECK(level_of(command) == level_20);
-  command.mutable_cancel_task()->set_is_immediate(true);
-  CHECK(level_of(command) == level_20);
-  CHECK(level_of(journal_fixture::signal_command(1, "s")) == level_20);
-  CHECK(level_of(journal_fixture::rerun_command(1, "a")) == level_20);
-}
-
 TEST_CASE_METHOD(journal_fixture, "the checker finds each row that a journal has lost") {
   const auto id = run();
   do_step(id, "a");

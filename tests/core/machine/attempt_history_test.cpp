@@ -78,19 +78,11 @@ TEST_CASE("a lost worker ends an attempt, and the last ten are kept") {
   CHECK(status.past_attempts(9).attempt() == 14);
 }
 
-TEST_CASE("what completes at once has nothing to keep, and before its level nothing is kept") {
+TEST_CASE("what completes at once has nothing to keep") {
   history_fixture hive;
   const auto task = hive.created();
   const auto worker = hive.registered();
   hive.leased(worker);
   hive.complete(worker, task);
   CHECK(hive.status(task).past_attempts().empty());
-
-  machine_fixture old{rules_level_min};
-  const auto failed = old.created();
-  const auto own = old.registered();
-  old.leased(own);
-  old.start(own, failed);
-  old.fail(own, failed, 1, true);
-  CHECK(old.status(failed).past_attempts().empty());
 }

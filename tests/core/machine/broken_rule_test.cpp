@@ -11,6 +11,7 @@
 #include "tests/core/machine/forwarding_tables.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 #include "tests/core/model/command_generator.hpp"
+#include "tests/core/model/generated_history.hpp"
 #include "tests/core/model/task_model.hpp"
 
 using namespace hive;
@@ -25,14 +26,13 @@ class breaking_tables : public forwarding_tables {
   using forwarding_tables::forwarding_tables;
   /// 1: at the first one.
   void break_at(std::uint64_t write) { breaks_at_ = write; }
-  [[nodiscard]] std::uint64_t writes() const { return writes_; }
 
   void put(table where, std::string_view at, std::string_view value) override {
-    count();
+    if (where != table::event) count();  // events are stored when the rule has returned
     forwarding_tables::put(where, at, value);
   }
   bool erase(table where, std::string_view at) override {
-    if (!is_bulky(where)) count();  // those come when the rule has returned
+    if (!is_bulky(where) && where != table::event) count();  // those come when the rule has returned
     return forwarding_tables::erase(where, at);
   }
 
@@ -54,7 +54,7 @@ std::string bytes_of(const effects& out) {
 
 }  // namespace
 
-TEST_CASE("a command whose rule throws is refused, and the machine goes on as if it had never come") {
+TEST_CASE("a command whose rule throws is refused, and the machine goes on like one that has skipped it") {
   std::uint64_t broken = 0;
   for (std::uint64_t seed = 1; seed <= 600; ++seed) {
     INFO("seed " << seed);
@@ -70,22 +70,22 @@ TEST_CASE("a command whose rule throws is refused, and the machine goes on as if
     command_generator generator{random, model, true, false};
     effects sound_out;
     effects struck_out;
+    REQUIRE(is_ok(sound.apply(raise_command(rules_level_max), sound_tables, sound_out).status()));
+    REQUIRE(is_ok(struck.apply(raise_command(rules_level_max), struck_tables, struck_out).status()));
     for (int i = 0; i < 60; ++i) {
       const auto command = generator.next();
       model.apply(command);
-      breaking_tables counting{sound_tables};
-      const auto expected = sound.apply(command, counting, sound_out);
-      // A tick leaves out the timer that it broke at: see below.
-      if (counting.writes() > 0 && !command.has_tick() && random.is_one_in(2)) {
-        breaking_tables breaking{struck_tables};
-        breaking.break_at(1 + random.below(counting.writes()));
-        const auto sizes = struck_out.count();
-        const auto outcome = struck.apply(command, breaking, struck_out);
-        REQUIRE(outcome.status().code() == v1::ERROR_CODE_INTERNAL);
-        REQUIRE(struck_out.count() == sizes);
+      breaking_tables breaking{struck_tables};
+      if (random.is_one_in(2)) breaking.break_at(1 + random.below(random.is_one_in(2) ? 4 : 24));
+      v1::Outcome found = struck.apply(command, breaking, struck_out);
+      if (struck.failed_at()) {
+        REQUIRE(found.status().code() == v1::ERROR_CODE_INTERNAL);
+        sound.skip(command, *struck.failed_at(), sound_tables, sound_out, struck.failed_task());
+        REQUIRE(struck_out.count() == sound_out.count());
         ++broken;
+        found = struck.apply(command, struck_tables, struck_out);
       }
-      const auto found = struck.apply(command, struck_tables, struck_out);
+      const auto expected = sound.apply(command, sound_tables, sound_out);
       REQUIRE(found.SerializeAsString() == expected.SerializeAsString());
       for (const auto& [id, worker] : model.workers()) REQUIRE(struck.capacity_of({id}) == sound.capacity_of({id}));
       if (random.is_one_in(5)) {  // as at the end of a batch
@@ -103,9 +103,8 @@ TEST_CASE("a command whose rule throws is refused, and the machine goes on as if
   CHECK(broken > 1'000);
 }
 
-TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
-  const bool is_told = GENERATE(false, true);
-  machine_fixture hive{is_told ? level_19 : rules_level_min};
+TEST_CASE("a timer whose rule throws fails its task, and those behind it fire") {
+  machine_fixture hive;
   auto later = hive.spec();
   later.set_not_before_unix_ms(hive.now + 1'000);
   const std::vector<std::uint64_t> tasks{hive.created(later), hive.created(later), hive.created(later)};
@@ -136,32 +135,37 @@ TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
   machine follower;
   effects told;
   REQUIRE(follower.load(skipped));
-  follower.skip(tick, hive.rules.failed_at().value(), skipped, told);
+  follower.skip(tick, hive.rules.failed_at().value(), skipped, told, hive.rules.failed_task());
   follower.flush(skipped);
   CHECK((skipped == hive.tables));
-  CHECK(hive.out.events.back().rule().command() == (is_told ? "tick" : ""));
+  CHECK(hive.out.events.back().rule().command() == "tick");
   CHECK(is_ok(hive.rules.apply(tick, tables, hive.out).status()));
   CHECK_FALSE(hive.rules.failed_at());
   CHECK(hive.status(tasks[0]).state() == v1::TASK_STATE_QUEUED);
-  CHECK(hive.status(tasks[1]).state() == v1::TASK_STATE_SCHEDULED);
+  CHECK(hive.status(tasks[1]).reason() == v1::REASON_INTERNAL_ERROR);
   CHECK(hive.status(tasks[2]).state() == v1::TASK_STATE_QUEUED);
-  // Whoever looks is told.
   hive.rules.flush(hive.tables);
-  CHECK(check(hive.tables).violations_size() == (is_told ? 2 : 1));
-  if (!is_told) return;
-  if (GENERATE(false, true)) {  // without its task it is no damage
-    v1::Command cancel;
-    cancel.mutable_cancel_task()->set_task_id(tasks[1]);
-    REQUIRE(is_ok(hive.rules.apply(cancel, hive.tables, hive.out).status()));
-    hive.rules.flush(hive.tables);
-    CHECK(check(hive.tables).violations_size() == 0);
-    return;
-  }
+  CHECK(check(hive.tables).violations_size() == 0);
+}
 
-  REQUIRE(hive.rules.load(hive.tables));
-  CHECK(is_ok(hive.raise_rules(rules_level_max).status()));
-  CHECK(is_ok(hive.rules.apply(tick, hive.tables, hive.out).status()));
-  CHECK(hive.status(tasks[1]).state() == v1::TASK_STATE_QUEUED);
+TEST_CASE("a timer that stays set aside is damage, until its task ends or the next level arms it again") {
+  machine_fixture hive{rules_level_min};
+  auto later = hive.spec();
+  later.set_not_before_unix_ms(hive.now + 1'000);
+  const std::uint64_t task = hive.created(later);
+  const key timer = timer_key(hive.now += 1'000, timer_kind::ready, task);
+  REQUIRE(hive.tables.erase(table::timer, timer));
+  hive.tables.put(table::failed_timer, timer, {});
+  hive.rules.flush(hive.tables);
+  CHECK(check(hive.tables).violations_size() == 2);
+
+  if (GENERATE(false, true)) {
+    REQUIRE(is_ok(hive.cancel(task).status()));
+  } else {
+    REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
+    REQUIRE(is_ok(hive.tick().status()));
+    CHECK(hive.status(task).state() == v1::TASK_STATE_QUEUED);
+  }
   hive.rules.flush(hive.tables);
   CHECK(check(hive.tables).violations_size() == 0);
 }

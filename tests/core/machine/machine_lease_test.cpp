@@ -217,7 +217,7 @@ TEST_CASE("a log is kept up to its limit, then marked") {
 }
 
 TEST_CASE("a log that comes in small pieces stands in few rows, and reads as it was said") {
-  machine_fixture hive{rules_level_min};
+  machine_fixture hive;
   const auto worker = hive.registered();
   const auto task = hive.created();
   const auto other = hive.created();
@@ -236,8 +236,15 @@ TEST_CASE("a log that comes in small pieces stands in few rows, and reads as it 
     }
   };
   say(10);
-  CHECK(hive.tables.size(table::task_log) == 20);
-  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));  // what is there stays as it is
+  // Release 0.1.0 stored each piece in a row of its own.
+  for (const std::uint64_t id : {task, other}) {
+    v1::GetTaskLogsRequest request;
+    request.set_task_id(id);
+    const auto stored = get_task_logs(hive.tables, request);
+    for (const auto& chunk : stored->chunks())
+      hive.tables.put(table::task_log, key{}.u64(id).u64(chunk.offset()), chunk.SerializeAsString());
+  }
+  REQUIRE(hive.tables.size(table::task_log) == 20);
   say(1'000);
   CHECK(hive.tables.size(table::task_log) < 40);
 

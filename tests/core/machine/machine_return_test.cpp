@@ -51,13 +51,6 @@ TEST_CASE("an assignment's attempts left count failures, and neither lost worker
   CHECK(attempts_left() == 2);
 }
 
-TEST_CASE("below rules level 21 an assignment has no attempts left") {
-  machine_fixture hive{level_20};
-  const auto task = hive.created();
-  REQUIRE(hive.leased(hive.registered()) == ids{task});
-  CHECK(hive.out.assignments[0].message.attempts_left() == 0);
-}
-
 TEST_CASE("a task that is given back again and again fails in the end") {
   core_limits limits;
   limits.returns_max = 3;

@@ -116,17 +116,6 @@ TEST_CASE("event retention does not count skipped numbers") {
   CHECK(hive.names_after(0).empty());
 }
 
-TEST_CASE("the events of an older backup stay consecutive until its rules level is raised") {
-  restored_machine hive{GENERATE(rules_level_min, level_19, level_20)};
-  hive.publish("a");
-  hive.restore();
-  CHECK(hive.publish("b").event_seq() == 2);
-  hive.raise_rules(rules_level_max);
-  CHECK(hive.publish("c").event_seq() > 10'000'000'000);
-  CHECK(hive.names_after(0) == name_list{"a", "b", "c"});
-  CHECK_FALSE(hive.tables.get(table::meta, pending_event_skip_key));
-}
-
 TEST_CASE("a count of events leaves out skipped numbers") {
   memory_tables tables;
   skip_event_numbers(tables, {1, 5}, 100);

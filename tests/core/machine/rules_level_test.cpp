@@ -31,12 +31,8 @@ void add_life(std::uint64_t seed, std::uint32_t level, fnv_digest& sum) {
   memory_tables tables;
   REQUIRE(rules.load(tables));
   effects out;
-  if (level > rules_level_min) {
-    v1::Command raise;
-    raise.mutable_raise_rules()->set_level(level);
-    REQUIRE(is_ok(rules.apply(raise, tables, out).status()));
-  }
-  command_generator generator{random, model, true, level > rules_level_min};
+  REQUIRE(is_ok(rules.apply(raise_command(level), tables, out).status()));
+  command_generator generator{random, model, /*has_step_timers=*/true, /*has_limits=*/true};
   for (int i = 0; i < 40; ++i) {
     const auto command = generator.next();
     auto outcome = rules.apply(command, tables, out);
@@ -45,7 +41,7 @@ void add_life(std::uint64_t seed, std::uint32_t level, fnv_digest& sum) {
     sum.add(outcome.SerializeAsString());
   }
   rules.flush(tables);
-  add_tables(sum, tables, level);
+  add_tables(sum, tables);
 }
 
 struct level_digests {
@@ -57,9 +53,8 @@ struct level_digests {
 /// digests.
 level_digests recorded_digests(std::uint32_t level) {
   const std::map<std::uint32_t, level_digests> recorded{
-      {5, {0x81c7588c8701cf23, 0x4d96c0bfc9502a12}},  {19, {0x5fb0e533461b5c79, 0x394d678ea878e46e}},
-      {20, {0x1a6496632a960377, 0x8210af800ea8bea5}}, {21, {0x5c5985fe41599077, 0xba24d6791331a23c}},
-      {22, {0x39d6e8ce3c048ed7, 0xaee8364eee262a96}}, {23, {0xbc4b4e8e4e8d786f, 0xa3fd6cbc24314ac2}},
+      {23, {0x0, 0x0}},
+      {24, {0x0, 0x0}},
   };
   const auto found = recorded.find(level);
   return found == recorded.end() ? level_digests{} : found->second;
@@ -93,14 +88,16 @@ TEST_CASE("every command and every expression error has the effect that its rule
     INFO("Each command of the schema must be generated and succeed: add it to tests/core/model/grammar.");
     CHECK(missing_commands(level, found.succeeded) == std::vector<std::string>{});
     if (level == rules_level_max) CHECK(grammar.unused_alternatives() == std::vector<std::string>{});
-    if (level > rules_level_min) CHECK(found.expression_errors.size() > 100);
+    CHECK(found.expression_errors.size() > 100);
   }
   INFO(changed_rules_advice);
   CHECK(hex(found.digest) == hex(recorded_digests(level).grammar));
 }
 
 TEST_CASE("the level of the rules goes up only, stands in the tables, and is not left out by who does not know it") {
-  machine_fixture hive{rules_level_min};
+  machine_fixture hive{0U};
+  CHECK(hive.rules.rules_level() == 0);
+  REQUIRE(is_ok(hive.raise_rules(rules_level_min).status()));
   CHECK(hive.rules.rules_level() == rules_level_min);
   CHECK(hive.raise_rules(rules_level_min).status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
   REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));

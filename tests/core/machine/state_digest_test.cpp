@@ -8,28 +8,24 @@
 using namespace hive;
 using namespace hive::core;
 
-TEST_CASE("the digest begins at level 19, and each raise resets it") {
+TEST_CASE("each raise resets the digest") {
   machine_fixture hive{rules_level_min};
-  hive.created();
-  CHECK(hive.rules.digest() == 0);
-  REQUIRE(is_ok(hive.raise_rules(level_19).status()));
   const std::uint64_t begun = hive.rules.digest();
   CHECK(begun != 0);
   hive.created();
   CHECK(hive.rules.digest() != begun);
-  REQUIRE(is_ok(hive.raise_rules(level_20).status()));
+  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
   CHECK(hive.rules.digest() == begun);
   hive.created();
   CHECK(hive.rules.digest() != begun);
 }
 
-TEST_CASE("a folder or a log at a level that no release used is refused") {
-  const std::uint32_t level = GENERATE(6U, 13U, 18U);
-  const std::string says = "rules level " + std::to_string(level) + ", which only development builds wrote";
-  machine_fixture hive{rules_level_min};
-  CHECK(usable_level(level) == rules_level_min);
+TEST_CASE("the rules refuse a folder or a log at an older level, which has to be converted first") {
+  const std::uint32_t level = GENERATE(5U, 13U, rules_level_min - 1);
+  const std::string says = "rules level " + std::to_string(level) + ", but this version supports only";
+  machine_fixture hive{0U};
   CHECK_THROWS_AS(hive.raise_rules(level), table_error);
-  CHECK(hive.rules.rules_level() == rules_level_min);
+  CHECK(hive.rules.rules_level() == 0);
   hive.tables.put(table::meta, "rules_level", key{}.u64(level));
   const auto opened = hive.rules.load(hive.tables);
   REQUIRE_FALSE(opened);

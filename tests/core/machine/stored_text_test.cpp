@@ -112,15 +112,16 @@ TEST_CASE("errors that hive worded are grouped by their code") {
 }
 
 TEST_CASE("error groups outlast the raise, and a bulk change that is under way still finds its group") {
-  failure_fixture hive{level_19};
+  failure_fixture hive{rules_level_min};
   const std::uint64_t by_hive = hive.timed_out();
   const std::uint64_t by_user = hive.failed_in_handler();
+  hive.replace_text(by_hive, user_text(hive.status(by_hive).reason_text()));  // release 1.0.0 marked no text
   CHECK_FALSE(hive.status(by_hive).has_reason_text_wording());
   v1::ListTasksRequest filter;
   filter.set_error_group(hive.group(by_hive));
   hive.change_in_bulk(v1::BulkChange::ACTION_PURGE, filter);
 
-  REQUIRE(is_ok(hive.raise_rules(level_20).status()));
+  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
   CHECK(hive.group(hive.failed_in_handler()) == hive.group(by_user));
   REQUIRE(is_ok(hive.tick().status()));
   CHECK_FALSE(hive.has_task(by_hive));
@@ -155,12 +156,4 @@ TEST_CASE("a client cannot mark the message of its event as hive's") {
   set_message(event, worded_as("my text"));
   REQUIRE(is_ok(hive.apply(command).status()));
   CHECK(message_of(hive.out.events.at(0).task()) == user_text("my text"));
-}
-
-TEST_CASE("a reworded message has its old text only within the scope of level 19") {
-  {
-    const wording_scope scope{true};
-    CHECK(reworded("new", "old") == "old");
-  }
-  CHECK(reworded("new", "old") == "new");
 }

@@ -1,5 +1,5 @@
-// Versions that word their messages differently agree from level 20 on. Both tests run commands of every kind, so they
-// also cover messages and tables that are added later.
+// Versions that word their messages differently agree. Both tests run commands of every kind, so they also cover
+// messages and tables that are added later.
 #include <google/protobuf/text_format.h>
 
 #include <algorithm>
@@ -16,6 +16,7 @@
 #include "core/tables/keys.hpp"
 #include "core/tables/worded_rows.hpp"
 #include "tests/core/model/generated_history.hpp"
+#include "tests/core/plans/flagged_plans.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -136,16 +137,9 @@ struct text_tracing {
     }
   }
 
-  std::string commands;  // serialized; also the rows from before level 20
+  std::string commands;  // serialized
   std::set<std::string> strays;
 };
-
-/// A history at level 20. With an even seed, it has rows that were written at level 19.
-void begin_history(test::generated_history& history, std::uint64_t seed) {
-  history.apply(test::raise_command(level_19));
-  for (int i = 0; seed % 2 == 0 && i < worded_history_commands / 3; ++i) history.apply(history.generate());
-  REQUIRE(is_ok(history.apply(test::raise_command(level_20)).status()));
-}
 
 /// Random commands rarely answer an approval before it waits, so each history begins with these two.
 v1::Command plan_with_approval() {
@@ -156,6 +150,7 @@ v1::Command plan_with_approval() {
       steps { step { name: "b" needs: 0 needs_no_worker: true wait { is_approval: true allows_early_answer: true } }
               task { type: "t" } } })",
                                                         &command));
+  test::set_plan_flags(command);
   return command;
 }
 v1::Command early_answer(const v1::Outcome& plan) {
@@ -219,6 +214,7 @@ void warn_of_a_cached_step(const std::function<v1::Outcome(const v1::Command&)>&
     v1::Command command;
     REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &command));
     command.set_time_unix_ms(now_unix_ms);
+    test::set_plan_flags(command);
     return apply(command);
   };
   const auto plan = apply_text(R"(create_plan { begin { step_count: 1 }
@@ -253,10 +249,9 @@ void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::
 TEST_CASE("a member that words every message differently answers and digests the same") {
   test::command_grammar grammar;
   rewording other_words;
-  // Four more histories run at the newest level.
-  for (std::uint64_t seed = 1; seed <= worded_histories + 4; ++seed) {
+  for (std::uint64_t seed = 1; seed <= worded_histories; ++seed) {
     test::generated_history history{grammar, seed};
-    begin_history(history, seed);
+    history.apply(test::raise_command(rules_level_max));
     filtered_tables tables{history.tables(), std::ref(other_words)};
     machine member;
     REQUIRE(member.load(tables));
@@ -271,8 +266,7 @@ TEST_CASE("a member that words every message differently answers and digests the
     };
     apply_to_both(early_answer(apply_to_both(plan_with_approval())));
     time_out_a_function(apply_to_both, history.generate().time_unix_ms());
-    if (seed > worded_histories) {
-      apply_to_both(test::raise_command(rules_level_max));
+    if (seed % 10 == 0) {
       stall_a_run(apply_to_both, history.now_unix_ms() + 1000);
       warn_of_a_cached_step(apply_to_both, history.now_unix_ms());
     }
@@ -292,14 +286,8 @@ TEST_CASE("every text in the digest came from a command") {
   text_tracing traced;
   for (std::uint64_t seed = 1; seed <= worded_histories; ++seed) {
     test::generated_history history{grammar, seed};
-    begin_history(history, seed);
+    history.apply(test::raise_command(rules_level_max));
     traced.commands.clear();
-    for (std::size_t i = 0; i < table_count; ++i) {
-      history.tables().scan(static_cast<table>(i), "", [&](std::string_view, std::string_view row) {
-        traced.commands += row;
-        return true;
-      });
-    }
     filtered_tables tables{history.tables(), std::ref(traced)};
     machine member;
     REQUIRE(member.load(tables));

@@ -1,4 +1,4 @@
-// What all kinds of messages share: the rules level, news for waiting readers, file holds and the checker.
+// What all kinds of messages share: news for waiting readers, file holds and the checker.
 #include <catch2/catch.hpp>
 #include <string>
 #include <utility>
@@ -57,40 +57,6 @@ struct message_rows_fixture : messages_fixture {
 };
 
 }  // namespace
-
-TEST_CASE("below rules level 21, every field of messages is refused, and nothing is written") {
-  using fixture = messages_fixture;
-  journal_fixture old{level_20};
-  const auto id = old.run(fixture::holder_spec());
-  old.signal(id, "say");
-  const auto expect_refusal = [&old](const std::string& field, const auto& action) {
-    old.tables.reset();
-    const v1::Outcome outcome = action();
-    CHECK(fixture::verdict(outcome) == "invalid_argument " + field);
-    CHECK_THAT(outcome.status().message(), Catch::Contains("upgrade"));
-    CHECK(old.tables.writes == 0);
-  };
-  expect_refusal("start", [&] { return old.apply(fixture::keyed("say")); });
-  expect_refusal("is_request", [&] { return old.apply(fixture::as_request(old.signal_command(id, "say", "1", "k"))); });
-
-  v1::TaskReport reply = old.record_of(id, old.step_named("say.reply:1"));
-  *reply.mutable_record()->mutable_reply()->mutable_request() = old.signal_named("say");
-  v1::TaskReport failure = old.step_report(id, old.step_named("a"), "", v1::JournalEntry::OUTCOME_FAILED);
-  failure.mutable_record()->mutable_step()->set_error_fields("{}");
-  v1::TaskReport cached = old.suspension({});
-  cached.mutable_suspended()->set_cached_number(1);
-  const std::vector<std::pair<std::string, v1::TaskReport>> reports{
-      {"record.reply", reply},
-      {"record.step.error_fields", failure},
-      {"suspended.cached_number", cached},
-      {"emit", fixture::emitting("talk", {"1"})},
-      {"journal.published", fixture::publishing({{"a", "1"}})},
-      {"journal.published", fixture::publishing({{"a", "1"}}, 0, fixture::completion())}};
-  for (const auto& one : reports) expect_refusal(one.first, [&] { return old.send(id, one.second); });
-
-  old.finish(id);
-  CHECK(old.count_events(id, "task.signals_dropped") == 0);
-}
 
 TEST_CASE_METHOD(message_rows_fixture, "a command lists the tasks whose readers have something new") {
   const auto bystander = run();

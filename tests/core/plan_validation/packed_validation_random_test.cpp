@@ -23,7 +23,7 @@ std::string describe_validation(const result<validated_plan>& plan) {
 v1::PlanDocument any_document(test::random_source& random) {
   test::random_plan plan{random};
   plan.add_computed_rules(random);
-  plan.add_edition(random);
+  plan.settle_triggers(random);
   return plan.document();
 }
 

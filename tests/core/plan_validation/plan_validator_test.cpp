@@ -222,7 +222,7 @@ TEST_CASE("a fork and join of 100,000 steps is checked in time that grows with i
   CHECK(took < 30 * CLOCKS_PER_SEC);  // quadratic work would need minutes of processor time
 }
 
-TEST_CASE("item_files is refused until all nodes know it") {
+TEST_CASE("an expression can name the files of one item") {
   v1::PlanDocument document = test::new_plan();
   add_step(document, "a");
   v1::TaskSpec& task = *document.mutable_steps(0)->mutable_task();
@@ -231,8 +231,4 @@ TEST_CASE("item_files is refused until all nodes know it") {
   task.mutable_outputs(0)->set_path("out");
   document.set_result("steps.a.item_files[0].out");
   CHECK(validate_plan(v1::PlanDocument{document}, {}));
-  const item_files_scope older{false};
-  const auto refused = validate_plan(std::move(document), {});
-  REQUIRE_FALSE(refused);
-  CHECK_THAT(refused.failure().message, Catch::Contains("all nodes"));
 }

@@ -37,17 +37,11 @@ v1::PlanEnd plan_end_of(v1::ExitRule::Action action) {
 }  // namespace
 
 plan_life::plan_life(random_source& random, const random_plan& plan, bool is_disturbed, std::uint32_t level)
-    : random_(random),
-      plan_(plan),
-      is_disturbed_(is_disturbed),
-      on_(small_limits(random), plan.has_edition ? level : core::rules_level_min) {
+    : random_(random), plan_(plan), is_disturbed_(is_disturbed), on_(small_limits(random), level) {
   on_.is_checking = random.is_one_in(4);
-  if (!plan.has_edition) on_.raise_to(level);  // the recorded digests begin after the worker's registration
   story_.steps.resize(plan.steps.size());
   begun_ms_ = on_.now;
-  v1::Command creation = core::plan_fixture::create_command(plan.document());
-  if (level < core::level_22) for_each_part<v1::TaskSpec>(creation, clear_attempts_mark);  // as the leader does
-  on_.adopt(on_.applied(std::move(creation)));
+  on_.create(plan.document());
 }
 
 const plan_story& plan_life::run() {

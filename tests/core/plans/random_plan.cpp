@@ -250,11 +250,10 @@ void random_plan::add_computed_rules(random_source& random) {
   }
 }
 
-void random_plan::add_edition(random_source& random) {
+void random_plan::settle_triggers(random_source& random) {
   for (planned_step& step : steps) {
     if (random.is_one_in(8)) step.trigger = v1::STEP_TRIGGER_ALL_COMPLETED;
   }
-  has_edition = true;
   v1::PlanDocument written = document();
   avoid_refused_triggers(written);
   for (std::size_t i = 0; i < steps.size(); ++i) steps[i].trigger = written.steps(static_cast<int>(i)).trigger();
@@ -262,7 +261,7 @@ void random_plan::add_edition(random_source& random) {
 
 v1::PlanDocument random_plan::document() const {
   v1::PlanDocument made;
-  set_plan_flags(made, has_edition);
+  set_plan_flags(made);
   made.set_name("p");
   made.set_failure_policy(policy);
   made.set_max_parallel(max_parallel);
@@ -275,7 +274,7 @@ v1::PlanDocument random_plan::document() const {
     v1::PlanStepSpec& step = *made.add_steps();
     step.set_name(name(i));
     write(steps[i], step);
-    if (has_edition && step.task().type() == "process" && step.task().payload().empty())
+    if (step.task().type() == "process" && step.task().payload().empty())
       step.mutable_task()->set_payload(R"({"argv": ["true"]})");
   }
   return made;

@@ -62,20 +62,19 @@ struct random_plan {
   explicit random_plan(random_source& random);
   /// Adds expressions for placement and allow_failure, retry times, cron waits and early answers.
   void add_computed_rules(random_source& random);
-  /// Adds the trigger `all_completed`, and avoids what edition 2028 refuses. Recorded digests have plans without this.
-  void add_edition(random_source& random);
+  /// Call last. Adds the trigger `all_completed`, and avoids those that validation refuses.
+  void settle_triggers(random_source& random);
   [[nodiscard]] v1::PlanDocument document() const;
   static std::string name(std::size_t step) { return "s" + std::to_string(step); }
 
   v1::FailurePolicy policy;
-  bool has_edition = false;
   std::uint32_t max_parallel = 0;
   std::int64_t deadline_ms = 0;
   std::vector<planned_step> steps;
   std::vector<std::size_t> targets;  // none: all steps
 };
 
-/// Changes the triggers that edition 2028 refuses: those that never fire, and those that may run past a gate or a
+/// Changes the triggers that validation refuses: those that never fire, and those that may run past a gate or a
 /// skipped step by mistake.
 void avoid_refused_triggers(v1::PlanDocument& document);
 

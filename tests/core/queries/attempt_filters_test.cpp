@@ -5,6 +5,7 @@
 
 #include "core/queries/queries.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
+#include "tests/core/machine/old_rows.hpp"
 
 namespace hive::core {
 namespace {
@@ -12,7 +13,7 @@ namespace {
 struct attempt_filter_fixture : machine_fixture {
   using found_ids = std::vector<std::uint64_t>;
 
-  explicit attempt_filter_fixture(std::uint32_t level = rules_level_max) : machine_fixture(level) { deploy("v1"); }
+  attempt_filter_fixture() { deploy("v1"); }
 
   void deploy(const std::string& version) {
     v1::WorkerSpec versioned = worker_spec(version);
@@ -145,12 +146,14 @@ TEST_CASE_METHOD(attempt_filter_fixture, "many newer tasks do not hide those tha
   CHECK(page->error_groups(0).count() == 2);
 }
 
-TEST_CASE("at level 21 an attempt records no error group, so retried tasks are grouped by message") {
-  attempt_filter_fixture node{level_21};
+TEST_CASE("a retried task whose attempt has no error group, as release 1.2.0 stored it, is grouped by message") {
+  attempt_filter_fixture node;
   const auto id = node.created();
   node.throw_in(id, "refused");
   node.succeed(id);
-  CHECK(node.status(id).past_attempts(0).error_group().empty());
+  test::rewrite_row<v1::TaskStatus>(node.tables, table::task_status, id, [](v1::TaskStatus& status) {
+    status.mutable_past_attempts(0)->clear_error_group();
+  });
   REQUIRE(node.groups().size() == 1);
   CHECK(node.groups()[0].recovered() == 1);
 }

@@ -14,7 +14,7 @@ using listed_ids = std::vector<std::uint64_t>;
 using label_pairs = std::vector<std::pair<std::string, std::string>>;
 
 struct label_fixture : current_plan_fixture {
-  explicit label_fixture(std::uint32_t level = rules_level_max) : current_plan_fixture(level) { is_checking = false; }
+  label_fixture() { is_checking = false; }
 
   static v1::TaskSpec labeled(const label_pairs& labels) {
     v1::TaskSpec made;
@@ -206,71 +206,6 @@ TEST_CASE_METHOD(label_fixture, "the items of an array share one index row for e
   apply_to(array, v1::Command::kPurgeTask);
   tick_all();
   CHECK(tables.size(table::task_label) == 0);
-}
-
-TEST_CASE("tasks from before the label index are found before, during and after the sweep that indexes them") {
-  label_fixture on{level_20};
-  v1::TaskSpec array = on.labeled({{"batch", "7"}});
-  on.fan_out(array, 3, 0);
-  on.add(array);
-  on.run_all();
-  const listed_ids orders = on.add_orders(6'000);
-  CHECK(on.tables.size(table::task_label) == 0);
-  CHECK(on.find({{"order", "1"}}) == listed_ids{orders[1]});
-
-  on.raise_to(level_21);
-  const std::uint64_t later = on.add(on.labeled({{"order", "1"}}));
-  for (const std::uint64_t id : {orders[2], orders.back()}) {
-    on.apply_to(id, v1::Command::kCancelTask);
-    on.apply_to(id, v1::Command::kPurgeTask);
-  }
-  int ticks = 0;
-  for (bool is_last = false; !is_last; on.tick(), ++ticks) {
-    REQUIRE(ticks < 10);
-    is_last = is_label_index_complete(on.tables);
-    CHECK(on.rules.rows_written() < 5'100);
-    CHECK(on.find({{"order", "1"}}) == listed_ids{orders[1], later});
-    CHECK(on.find({{"batch", "7"}}).size() == 4);
-    on.expect_consistent();
-  }
-  CHECK(ticks > 2);
-  CHECK(on.tables.size(table::task_label) == 2 * 5'998 + 1 + 2);
-}
-
-TEST_CASE("the sweep adds no rows while the leader lacks room, and ends when there is room or the old tasks are gone") {
-  label_fixture on{level_20};
-  const listed_ids orders = on.add_orders(2'000);
-  on.raise_to(level_21);
-  const auto tick_later = [&](bool lacks_room) {
-    on.now = on.rules.next_due_unix_ms(on.tables);
-    v1::Command command;
-    command.mutable_tick()->set_limit(1'000);
-    command.mutable_tick()->set_lacks_room(lacks_room);
-    on.applied(std::move(command));
-    on.expect_consistent();
-  };
-  const std::uint64_t indexed = on.tables.size(table::task_label) / 2;
-  REQUIRE(indexed < orders.size());
-  for (int round = 0; round < 2; ++round) {
-    tick_later(true);
-    CHECK(on.tables.size(table::task_label) == 2 * indexed);
-    CHECK(on.rules.next_due_unix_ms(on.tables) == on.now + 2'000);
-    CHECK(on.find({{"order", "1"}}) == listed_ids{orders[1]});
-  }
-
-  SECTION("with room") {
-    tick_later(false);
-    CHECK(on.tables.size(table::task_label) == 2 * orders.size());
-  }
-  SECTION("after a purge") {
-    for (const std::uint64_t id : std::span{orders}.first(orders.size() - indexed)) {
-      on.apply_to(id, v1::Command::kCancelTask);
-      on.apply_to(id, v1::Command::kPurgeTask);
-    }
-    tick_later(true);
-    CHECK(on.tables.size(table::task_label) == 2 * indexed);
-  }
-  CHECK(is_label_index_complete(on.tables));
 }
 
 TEST_CASE_METHOD(label_fixture, "the checker finds a missing row of the label index, and one without a label") {

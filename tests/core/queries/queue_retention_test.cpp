@@ -61,10 +61,8 @@ TEST_CASE_METHOD(retention_fixture, "a longer retention also keeps the tasks tha
   CHECK_FALSE(has_task(task));
 }
 
-TEST_CASE_METHOD(retention_fixture, "a queue's retention is checked, and needs rules level 20") {
+TEST_CASE_METHOD(retention_fixture, "a queue's retention is checked") {
   CHECK(apply(retention_command("q", GENERATE(-1, 999))).status().field() == "queue.retention_ms");
-  CHECK(level_of(retention_command("q", 1'000)) == level_20);
-  CHECK(level_of(retention_command("q", 0)) == level_19);
 }
 
 TEST_CASE_METHOD(retention_fixture, "a task with a short retention is purged for room first, without older events") {

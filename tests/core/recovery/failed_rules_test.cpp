@@ -101,23 +101,26 @@ TEST_CASE_METHOD(buggy_fixture, "a step whose timer throws fails, and its plan f
   CHECK(run_all() == step_names{"late", "next", "cleanup"});
 }
 
-TEST_CASE("at level 20 a timer that throws is only set aside, explain says so, and the next level arms it again") {
-  buggy_fixture hive{level_20};
+TEST_CASE("explain names a timer that stays set aside, and the next level arms it again") {
+  buggy_fixture hive{rules_level_min};
+  hive.is_checking = false;
   v1::PlanDocument made = buggy_fixture::document({{"late"}, {"next", {"late"}}});
   made.mutable_steps(0)->mutable_task()->set_not_before_unix_ms(hive.now + 100);
   hive.create(made);
   hive.create_plain("other", 200);
   hive.now += 100;
   hive.break_table(table::ready);
+  const key timer = timer_key(hive.now, timer_kind::ready, hive.ids["late"]);
+  REQUIRE(hive.tables.erase(table::timer, timer));
+  hive.tables.put(table::failed_timer, timer, {});
   hive.tick_with_bug();
-  CHECK(hive.out.events.back().rule().ShortDebugString() == R"(name: "rule.failed" command: "tick")");
   CHECK(hive.state("late") == v1::TASK_STATE_SCHEDULED);
   CHECK(hive.tables.size(table::failed_timer) == 1);
   CHECK_THAT(hive.explanation(hive.ids["late"]), Catch::Contains("internal error"));
   CHECK_THAT(hive.explanation(hive.plan), Catch::Contains(to_string(task_id{hive.ids["late"]})));
   CHECK_THAT(hive.explanation(hive.ids["other"]), Catch::StartsWith("Scheduled to start"));
 
-  hive.raise_to(level_21);
+  hive.raise_to(rules_level_max);
   hive.tick_with_bug();
   CHECK(hive.has_failed_internally(hive.ids["late"]));
   CHECK(hive.plan_state() == v1::PLAN_STATE_FAILED);
@@ -248,7 +251,7 @@ TEST_CASE_METHOD(buggy_fixture, "a task that cannot be ended at all stops being 
   CHECK(count_failed_timers(tables.inner) == 0);
 }
 
-TEST_CASE("a matrix item that is too deep to be read back is refused, and fails its array if level 20 stored it") {
+TEST_CASE("a matrix item that is too deep to be read back is refused, and fails its array if release 1.1.0 stored it") {
   const auto matrix = [](std::size_t depth) {
     v1::Command command;
     v1::TaskSpec& spec = *command.mutable_create_task()->mutable_spec();
@@ -258,11 +261,15 @@ TEST_CASE("a matrix item that is too deep to be read back is refused, and fails 
     axis.set_values(std::string(depth, '[') + "1" + std::string(depth, ']'));
     return command;
   };
-  buggy_fixture hive{level_20};
-  const std::uint64_t stored = hive.applied(matrix(64)).id();
+  buggy_fixture hive;
+  const std::uint64_t stored = hive.applied(matrix(63)).id();
+  std::pair<std::string, std::string> items;
+  hive.tables.scan(table::array, {}, [&](std::string_view at, std::string_view row) {
+    if (row.contains("[1]")) items = {std::string{at}, std::string{row}};
+    return true;
+  });
+  hive.tables.put(table::array, items.first, items.second.replace(items.second.find("[1]"), 3, "[[1]]"));
   CHECK_THAT(hive.offer_with_bug().status().message(), Catch::Contains(to_string(task_id{stored})));
-  hive.raise_to(level_21);
-  hive.offer_with_bug();
   hive.tick_with_bug();
   CHECK(hive.has_failed_internally(stored));
 

@@ -11,7 +11,6 @@
 #include "core/state/rules_level.hpp"
 #include "hive/v1/array.pb.h"
 #include "tests/core/model/generated_history.hpp"
-#include "tests/core/plans/flagged_plans.hpp"
 #include "tests/core/recovery/faulty_tables.hpp"
 
 namespace hive::core {
@@ -83,8 +82,7 @@ void for_each_failure(const Visitor& visit) {
     test::random_source random{seed};
     history.apply(test::raise_command(rules_level_max));
     for (int i = 0; i < 300; ++i) {
-      v1::Command command = history.generate();
-      test::set_plan_flags(command);
+      const v1::Command command = history.generate();
       const bool may_blame = command.has_tick() || command.has_report() || command.has_offer_slots() ||
                              command.has_cancel_task() || command.has_control_plan() || command.has_end_worker();
       if (may_blame) {

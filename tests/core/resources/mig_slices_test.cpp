@@ -39,23 +39,6 @@ TEST_CASE_METHOD(resource_fixture, "a worker with too few cards leaves the task 
   CHECK(fill(offering({{"gpus", "[MIG-x,MIG-y]"}}, "without the feature")) == task_ids{pair});
 }
 
-TEST_CASE("slices are kept apart only from rules level 21") {
-  machine_fixture hive{level_20};
-  const v1::Worker worker = hive.register_worker(with_lone_slices("[MIG-a,MIG-b,MIG-c,MIG-d]")).worker();
-  const auto is_assigned = [&] {
-    hive.created(resource_fixture::asking({{"gpus", "2"}}));
-    v1::Command command;
-    command.mutable_offer_slots()->set_worker_id(worker.id());
-    command.mutable_offer_slots()->set_session(worker.session());
-    command.mutable_offer_slots()->set_slots(1);
-    REQUIRE(is_ok(hive.apply(command).status()));
-    return !hive.out.assignments.empty();
-  };
-  CHECK(is_assigned());
-  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
-  CHECK_FALSE(is_assigned());
-}
-
 TEST_CASE_METHOD(resource_fixture, "a reservation ends when its worker comes back with too few cards") {
   v1::Worker worker = offering({{"gpus", "[MIG-a,MIG-b,MIG-c]"}}, "sliced");
   ask({{"gpus", "1"}});

@@ -23,7 +23,7 @@ TEST_CASE("amounts are exact, and nonsense is refused") {
     CHECK_FALSE(parse_amount(text).has_value());
 }
 
-TEST_CASE("the units of Slurm and Kubernetes, and a maximum, are read from rules level 21") {
+TEST_CASE("the units of Slurm and Kubernetes, and a maximum, are read") {
   const auto [text, first, fifth] = GENERATE(Catch::Generators::table<std::string, std::string, std::string>(
       {{"1K + 1Ki", "2048", "2048"},
        {"1M + 1Mi", "2097152", "2097152"},
@@ -36,8 +36,6 @@ TEST_CASE("the units of Slurm and Kubernetes, and a maximum, are read from rules
   REQUIRE(parse_requests(spec));
   CHECK(amount_text(parse_requests(spec)->front().front().amount) == first);
   CHECK(amount_text(parse_requests(spec, 4)->front().front().amount) == fifth);
-  const level_20_syntax_scope older{true};
-  CHECK_FALSE(parse_requests(spec));
 }
 
 TEST_CASE("a malformed maximum, and thousandths of memory, are refused") {

@@ -42,11 +42,15 @@ class event_history : public machine_fixture {
     rules.flush(tables);
   }
 
-  /// Half of the events have rows of their own, as a release stored them.
-  void run_across_upgrade() {
-    REQUIRE(rules.rules_level() == level_19);
+  /// Adds events, and stores each in a row of its own, as release 1.0.0 did.
+  void run_before_upgrade() {
     run_tasks(40);
-    raise_rules(level_20);
+    for (const v1::Event& event : emitted) tables.put(table::event, key{}.u64(event.seq()), event.SerializeAsString());
+    REQUIRE(rules.load(tables));
+  }
+  /// Half of the events have rows of their own.
+  void run_across_upgrade() {
+    run_before_upgrade();
     run_tasks(40);
   }
 
@@ -85,7 +89,7 @@ class event_history : public machine_fixture {
 }  // namespace
 
 TEST_CASE("every cursor works where old and shared event rows stand side by side") {
-  event_history hive{level_19};
+  event_history hive;
   hive.run_across_upgrade();
   hive.check_events_from(1);
   CHECK(hive.tables.size(table::event) < hive.emitted.size() / 2 + 10);
@@ -107,7 +111,7 @@ TEST_CASE("only an event row with a single event exceeds the size limit") {
 }
 
 TEST_CASE("a purge ends at the exact event, also inside a shared row") {
-  event_history hive{level_19};
+  event_history hive;
   hive.run_across_upgrade();
   const std::uint64_t last = hive.emitted.size();
   std::uint64_t first = 1;
@@ -142,12 +146,14 @@ TEST_CASE("event retention sees events that were not flushed, and can empty the 
 }
 
 TEST_CASE("event rows and the digest do not depend on flushes and restarts") {
-  event_history hive{level_19};
-  hive.run_across_upgrade();
+  event_history hive;
+  hive.run_before_upgrade();
+  memory_tables tables = hive.tables;
+  hive.log.clear();
+  hive.run_tasks(40);
   hive.purge_before(hive.emitted.size() - 30);
   hive.run_tasks(30, 300);
   machine other;
-  memory_tables tables;
   effects out;
   for (const v1::Command& command : hive.log) {
     REQUIRE(other.load(tables));
@@ -196,14 +202,14 @@ TEST_CASE("the digest includes events") {
 }
 
 TEST_CASE("a standalone node keeps no digest, and members that start from its tables agree on a new one") {
-  machine_fixture hive{rules_level_min};
+  machine_fixture hive{0U};
   hive.rules.skip_digest();
   hive.raise_rules(rules_level_max);
   hive.created();
   hive.rules.flush(hive.tables);
   CHECK(hive.rules.digest() == 0);
   const auto digest_of_member = [&](const std::string& type) {
-    machine_fixture member{rules_level_min};  // its tables are empty
+    machine_fixture member{0U};  // its tables are empty
     for (std::size_t i = 0; i < table_count; ++i) {
       hive.tables.scan(static_cast<table>(i), {}, [&](std::string_view at, std::string_view row) {
         member.tables.put(static_cast<table>(i), at, row);

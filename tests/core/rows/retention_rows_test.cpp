@@ -14,15 +14,19 @@
 namespace hive::core {
 namespace {
 
-/// 200 tasks that ended at one time: every fourth at level 19, with a timer of its own, and the others at level 20.
+/// 200 tasks that ended at one time: every fourth has a timer of its own, as release 1.0.0 stored it.
 class retained_history : public machine_fixture {
  public:
-  retained_history() : machine_fixture(level_19) {
+  retained_history() {
     for (int i = 0; i < 200; ++i) tasks.push_back(created());
     for (const std::uint64_t task : tasks) {
       if (task % 4 == 0) cancel(task);
     }
-    raise_rules(level_20);
+    const std::int64_t due = now + core_limits{}.retention_ms;
+    for (const std::uint64_t task : tasks) tables.erase(table::timer, retention_group_key(due, task));
+    for (const std::uint64_t task : tasks) {
+      if (task % 4 == 0) tables.put(table::timer, timer_key(due, timer_kind::retention, task), {});
+    }
     for (const std::uint64_t task : tasks) cancel(task);
   }
 
@@ -92,18 +96,21 @@ TEST_CASE("the tasks of one second are purged together, and none of them early")
 
 TEST_CASE("purges that are a second late are not paced") {
   retained_history hive;
-  hive.raise_rules(level_22);
   hive.now += core_limits{}.retention_ms + 1'000;
   hive.tick(1'000);
   CHECK(hive.tables.size(table::task_status) == 0);
 }
 
-TEST_CASE("at level 22, a purge by hand removes the task's timer, whichever level armed it") {
+TEST_CASE("a purge by hand removes the task's timer, whichever release armed it") {
   retained_history hive;
-  for (const std::uint32_t level : {level_21, level_22}) {
-    hive.raise_rules(level);
+  for (const bool is_rounded : {false, true}) {  // release 1.2.0 did not round the time
     hive.now = grouped_retention_due(hive.now) + 7;
-    hive.cancel(hive.tasks.emplace_back(hive.created()));
+    const std::uint64_t task = hive.tasks.emplace_back(hive.created());
+    hive.cancel(task);
+    if (is_rounded) continue;
+    const std::int64_t due = hive.now + core_limits{}.retention_ms;
+    REQUIRE(hive.tables.erase(table::timer, retention_group_key(grouped_retention_due(due), task)));
+    hive.tables.put(table::timer, retention_group_key(due, task), key{}.u64(retention_bit(task)));
   }
   for (const std::uint64_t task : hive.tasks) REQUIRE(is_ok(hive.purge(task).status()));
   CHECK(hive.retention_rows() == 0);
@@ -113,7 +120,7 @@ TEST_CASE("a purge that throws sets aside only its own task") {
   retained_history hive;
   // The first task of a shared row, another one of that row, and one with a row of its own.
   const std::uint64_t broken = hive.tasks.at(GENERATE(64U, 70U, 72U) - 1);
-  hive.now += core_limits{}.retention_ms;
+  hive.now += core_limits{}.retention_ms + retention_step_ms;  // too late to be paced
   hive.rules.flush(hive.tables);
   memory_tables followed = hive.tables;
   v1::Command tick;
@@ -125,7 +132,7 @@ TEST_CASE("a purge that throws sets aside only its own task") {
   machine follower;
   effects told;
   REQUIRE(follower.load(followed));
-  follower.skip(tick, hive.rules.failed_at().value_or(""), followed, told);
+  follower.skip(tick, hive.rules.failed_at().value_or(""), followed, told, hive.rules.failed_task());
   follower.flush(followed);
   CHECK((followed == hive.tables));
 
@@ -149,7 +156,7 @@ TEST_CASE("a purge by hand takes only its own task out of a retention row") {
 TEST_CASE("a retried task outlives the retention row that it shared") {
   retained_history hive;
   const std::uint64_t retried = hive.tasks[70];
-  hive.now += 10;
+  hive.now += 2 * retention_step_ms;
   REQUIRE(is_ok(hive.retry(retried).status()));
   REQUIRE(is_ok(hive.cancel(retried).status()));
   hive.now += core_limits{}.retention_ms - 1;

@@ -14,7 +14,7 @@ namespace hive::core {
 
 /// Plays several workers, which differ in their journal level and version. `worker` is the one that acts.
 struct run_fixture : journal_fixture {
-  explicit run_fixture(std::uint32_t level = rules_level_max) : journal_fixture(level) { end_worker(false); }
+  run_fixture() { end_worker(false); }
 
   static v1::WorkerSpec older(const std::string& name) {
     v1::WorkerSpec made;

@@ -69,12 +69,10 @@ TEST_CASE_METHOD(run_fixture, "the first record fixes a workflow's options until
   CHECK(take_one().step_key_prefix().empty());
 }
 
-TEST_CASE("a journal that an older worker or release began keeps its kind, even as a workflow") {
-  const bool is_upgraded = GENERATE(true, false);
-  run_fixture hive{is_upgraded ? level_20 : rules_level_max};
+TEST_CASE("a journal that an older worker began keeps its kind, even as a workflow") {
+  run_fixture hive;
   hive.join(run_fixture::older("old"));
   const std::uint64_t id = hive.suspended_run();
-  if (is_upgraded) hive.raise_to(rules_level_max);
   hive.end_worker(/*is_lost=*/false);
   hive.join(run_fixture::newer("new"));
   hive.signal(id, "go");
@@ -201,23 +199,6 @@ TEST_CASE_METHOD(run_fixture, "a registration with a bad version or bad workflow
   for (int i = 0; i < 257; ++i) many.add_workflows()->set_type("type" + std::to_string(i));
   CHECK(field_of(many) == "spec.workflows");
   CHECK(is_ok(try_join(newer("w", std::string(64, 'v'))).status()));
-}
-
-TEST_CASE("below rules level 21, a worker's journal level has no effect") {
-  run_fixture hive{level_20};
-  hive.join(run_fixture::plain("new"));
-  const std::uint64_t id = hive.submit();
-  const v1::TaskAssignment given = hive.take_one();
-  CHECK(given.journal_level() == 0);
-  CHECK(given.step_key_prefix().empty());
-  hive.do_step(id, "first");
-  CHECK_FALSE(hive.task(id).has_run());
-  CHECK(hive.task(id).seed_high() == 0);
-
-  hive.submit();
-  hive.raise_to(rules_level_max);
-  const v1::TaskAssignment later = hive.take_one();
-  CHECK(later.step_key_prefix() == to_string(task_id{later.task_id()}) + "/0");
 }
 
 }  // namespace hive::core

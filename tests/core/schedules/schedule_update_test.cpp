@@ -148,19 +148,13 @@ TEST_CASE("a second pause replaces the message, unless it has none") {
   on.check_tables();
 }
 
-TEST_CASE("a schedule that level 19 stored keeps its values, also when it is set again") {
+TEST_CASE("a schedule that release 1.0.0 stored keeps its values, also when it is set again") {
   const bool is_plan = GENERATE(false, true);
   update_fixture on;
-  machine_fixture old{level_19};
-  REQUIRE(is_ok(old.apply(on.setting(is_plan, 9)).status()));
-  REQUIRE(is_ok(old.raise_rules(rules_level_max).status()));
-  old.rules.flush(old.tables);
-  on.tables = std::move(old.tables);
-  REQUIRE(on.rules.load(on.tables));
-  v1::Command again = on.setting(is_plan, 9);
-  test::set_plan_flags(again, false);
-  again.set_time_unix_ms(on.now);
-  CHECK(on.rules.apply(again, on.tables, on.out).is_replay());
+  v1::Command old = on.setting(is_plan, 9);
+  old.mutable_set_schedule()->clear_asked();
+  REQUIRE(is_ok(on.apply(old).status()));
+  CHECK(on.apply(on.setting(is_plan, 9)).is_replay());
   on.set_queue_defaults(1, 5'000);
   const v1::TaskSpec spec = on.fired_spec(is_plan);
   CHECK(spec.retry().max_attempts() == 9);

@@ -19,7 +19,7 @@ namespace hive::core {
 /// The seed decides which features a history mixes. Recorded digests depend on every draw.
 class crowded_history {
  public:
-  crowded_history(std::uint64_t seed, std::uint32_t level) : hive(level), random_(seed) {
+  explicit crowded_history(std::uint64_t seed) : random_(seed) {
     queue_count_ = seed % 3 == 0 ? 1 : seed % 3 == 1 ? 24 : 4;
     type_count_ = seed % 3 == 1 ? 2 : 14;
     has_fairness_ = seed % 3 == 0 || random_.is_one_in(2);

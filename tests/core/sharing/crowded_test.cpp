@@ -12,14 +12,14 @@
 using namespace hive;
 using namespace hive::core;
 
-TEST_CASE("with many queues and types, level 20 leases the same tasks as rules that visit every line and signature") {
+TEST_CASE("with many queues and types, offers lease the same tasks as rules that visit every line and signature") {
   // Of eight seeds each. They were recorded without shelves and turn indexes, and never change.
   constexpr std::array<std::uint64_t, 3> recorded{0x23bd8c5f630b5ec6ULL, 0x8fa7487236187106ULL, 0x8cd2e9a0963c9812ULL};
   std::uint64_t seed = 0;
   for (const std::uint64_t expected : recorded) {
     content_hash digest;
     for (int i = 0; i < 8; ++i) {
-      crowded_history history{++seed, level_20};
+      crowded_history history{++seed};
       for (int step = 0; step < 500; ++step) history.act();
       CHECK(history.lease_count() >= 20);
       digest.add(history.digest());
@@ -32,7 +32,7 @@ TEST_CASE("with many queues and types, level 20 leases the same tasks as rules t
 TEST_CASE("with many queues and types, a follower that restarts writes the same rows, and the figures are right") {
   for (std::uint64_t seed = 101; seed <= hive::test::sized(102U, 109U); ++seed) {
     CAPTURE(seed);
-    crowded_history history{seed, rules_level_max};
+    crowded_history history{seed};
     busy_fixture& hive = history.hive;
     hive.rules.flush(hive.tables);
     memory_tables rows = hive.tables;

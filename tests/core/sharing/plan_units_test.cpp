@@ -21,8 +21,7 @@ v1::LimitUse units_of(std::uint32_t units, const std::string& limit_key = {}) {
 }
 
 struct units_fixture : plan_fixture {
-  explicit units_fixture(std::uint32_t max_running, std::uint32_t total = 0, std::uint32_t level = rules_level_max)
-      : plan_fixture({}, level) {
+  explicit units_fixture(std::uint32_t max_running, std::uint32_t total = 0) {
     v1::Command command;
     command.mutable_set_limit()->mutable_limit()->set_name("gpu");
     command.mutable_set_limit()->mutable_limit()->set_max_running(max_running);
@@ -104,18 +103,14 @@ TEST_CASE("a plan holds as many units as its largest step, so that two plans can
 }
 
 TEST_CASE("two plans do not wait for each other when an expression gives a large step their key") {
-  const std::uint32_t level = GENERATE(as<std::uint32_t>{}, level_19, rules_level_max);
-  CAPTURE(level);
-  units_fixture hive{2, 0, level};
+  units_fixture hive{2};
   auto made = hive.asking(units_of(1, "main"), units_of(2, "${{ 'ma' + 'in' }}"), 2);
   made.mutable_steps(0)->mutable_task()->clear_limits();
   made.mutable_steps(1)->add_needs("s0");
   made.mutable_steps(1)->set_has_templates(true);
   const auto first = hive.create(made);
   const auto second = hive.create(made);
-  if (level == level_19) hive.raise_to(rules_level_max);
-  // Plans from before the upgrade have started with one unit each.
-  CHECK((hive.task(second).reason() == v1::REASON_PLAN_LIMITS) == (level != level_19));
+  CHECK(hive.task(second).reason() == v1::REASON_PLAN_LIMITS);
   while (!hive.lease().empty()) {
     for (const assignment& one : std::vector{hive.out.assignments}) {
       hive.ids["step"] = one.message.task_id();

@@ -17,7 +17,7 @@ namespace {
 
 class reloaded_life {
  public:
-  explicit reloaded_life(std::uint64_t seed) : random_(seed), hive_(seed % 4 == 0 ? level_19 : rules_level_max) {
+  explicit reloaded_life(std::uint64_t seed) : random_(seed), hive_(seed % 4 == 0 ? rules_level_min : rules_level_max) {
     v1::WorkerSpec narrow = machine_fixture::worker_spec("narrow");
     narrow.add_task_types("t");
     narrow.add_queues("q0");
@@ -124,9 +124,8 @@ class reloaded_life {
   }
 
   void change_settings() {
-    const bool has_level_20 = hive_.rules.rules_level() >= level_20;
     const std::uint32_t choice = below(5);
-    if (choice == 0) hive_.set_limit("x", 3, below(2) * 3, has_level_20 ? 1'000 : 0);
+    if (choice == 0) hive_.set_limit("x", 3, below(2) * 3, 1'000);
     if (choice == 1) hive_.set("x", 3, 1 + below(3), 1'000, 3);
     if (choice == 2) hive_.hold("x", any("k", 2), 1'500);
     if (choice == 3) hive_.cancel(make_id(1, 1 + below(60)));

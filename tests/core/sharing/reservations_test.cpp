@@ -202,10 +202,9 @@ TEST_CASE("a task that waits for its own key keeps no unit of a shared limit idl
   hive.check_tables();
 }
 
-TEST_CASE("the wait before a reservation is checked, and needs rules level 20") {
+TEST_CASE("the wait before a reservation is checked") {
   busy_fixture hive;
   REQUIRE(is_ok(hive.set_limit("gpu", 4, 0, 1'000).status()));
-  CHECK(level_of(hive.log.back()) == level_20);
   const auto negative = hive.set_limit("gpu", 4, 0, -1).status();
   CHECK(negative.code() == v1::ERROR_CODE_INVALID_ARGUMENT);
   CHECK(negative.field() == "limit.reserve_after_ms");

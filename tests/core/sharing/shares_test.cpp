@@ -56,20 +56,6 @@ TEST_CASE("a tenant that was stuck has saved up no turns") {
   hive.check_tables();
 }
 
-TEST_CASE("tenants share equally after an upgrade at which one of them was stuck") {
-  busy_fixture hive{level_19};
-  hive.add_pool(4);
-  add_stuck_tenant(hive, "no worker");
-  hive.created(hive.array_of(hive.keyed(hive.job("a")), 700));
-  hive.run(6'000);
-  hive.create_many(hive.keyed(hive.job("b")), 300);
-  const auto queued = hive.node_status().tasks(0).by_state(v1::TASK_STATE_QUEUED);
-  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
-  CHECK(hive.node_status().tasks(0).by_state(v1::TASK_STATE_QUEUED) == queued);
-  check_equal_shares(hive, "a", "b");
-  hive.check_tables();
-}
-
 TEST_CASE("tasks without a fairness key take turns as one more key") {
   const bool are_older = GENERATE(true, false);
   const bool has_limit = GENERATE(true, false);

@@ -16,7 +16,7 @@ constexpr std::int64_t budget = 200;
 enum class varied : std::uint8_t { label, type, queue };
 
 struct budget_fixture : journal_fixture {
-  explicit budget_fixture(std::uint32_t level = rules_level_max) : journal_fixture(level) {
+  budget_fixture() {
     core_limits limits;
     limits.signatures_max = budget;
     v1::Command command;
@@ -199,18 +199,6 @@ TEST_CASE_METHOD(budget_fixture, "the parts of an upload share one budget, which
   tick_all();
   CHECK(counter(charged_owners_counter) == 0);
   expect_consistent();
-}
-
-TEST_CASE("a table that was filled at level 20 has room once the level is raised") {
-  budget_fixture hive{level_20};
-  hive.submit_varied("a", 2 * budget);
-  CHECK(budget_fixture::code_of(hive.try_create("new")) == errc::resource_exhausted);
-  CHECK(hive.counter(charged_owners_counter) == 0);
-  hive.raise_to(level_21);
-  CHECK(budget_fixture::code_of(hive.try_create("new")) == errc::none);
-  hive.submit_varied("b", budget - 5);
-  CHECK(hive.plan_state() == v1::PLAN_STATE_RUNNING);
-  hive.expect_consistent();
 }
 
 TEST_CASE_METHOD(budget_fixture, "the checker finds a charge without an owner") {

@@ -34,7 +34,7 @@ struct open_command {
   open_command() {
     state.rows = rows.get();
     state.meta.rules_level = rules_level_max;
-    state.signatures.load(tables, state.counters, true);
+    state.signatures.load(tables, state.counters);
   }
 
   task_id apply(const v1::Command& command) {
@@ -67,28 +67,16 @@ struct open_command {
   std::unique_ptr<row_caches> rows = std::make_unique<row_caches>();
   machine_state state;
   memory_tables tables;
-  noted_transaction noted{tables, state.undo, nullptr, true};
+  noted_transaction noted{tables, state.undo, nullptr};
   effects out;
   context on{state, noted, out, 1'000'000, {}};
 };
 
 auto assertion_in(const std::string& file) { return Catch::Contains("assertion failed at " + file + ":"); }
 
-/// Makes assertions behave as in hived while it lives.
-class as_in_a_release {
- public:
-  as_in_a_release() : outer_(std::exchange(asserts_at_every_level, false)) {}
-  ~as_in_a_release() { asserts_at_every_level = outer_; }
-  as_in_a_release(const as_in_a_release&) = delete;
-  as_in_a_release& operator=(const as_in_a_release&) = delete;
-
- private:
-  bool outer_;
-};
-
 /// Completes an item whose array has forgotten that it is under way.
-v1::Outcome complete_uncounted_item(std::uint32_t level) {
-  machine_fixture hive{level};
+v1::Outcome complete_uncounted_item() {
+  machine_fixture hive;
   const std::uint64_t head = hive.created(array_of_two());
   const v1::Worker worker = hive.registered();
   const std::uint64_t item = hive.leased(worker).at(0);
@@ -97,7 +85,7 @@ v1::Outcome complete_uncounted_item(std::uint32_t level) {
   row.set_under_way(0);
   hive.tables.put(table::array, array_key(array), row.SerializeAsString());
   const v1::Outcome outcome = hive.complete(worker, item);
-  CHECK(hive.status(item).state() == (is_ok(outcome.status()) ? v1::TASK_STATE_COMPLETED : v1::TASK_STATE_LEASED));
+  CHECK(hive.status(item).state() == v1::TASK_STATE_LEASED);
   return outcome;
 }
 
@@ -111,11 +99,8 @@ TEST_CASE("a failed assertion names its place and its condition") {
   CHECK_THROWS_WITH(check(0), "assertion failed at assertion_test.cpp:" + std::to_string(line) + ": slots > 0");
 }
 
-TEST_CASE("a failed assertion undoes its command: in a release from level 21, and in tests at every level") {
-  CHECK_THAT(complete_uncounted_item(level_20).status().message(), assertion_in("item_places.cpp"));
-  const as_in_a_release release;
-  CHECK(is_ok(complete_uncounted_item(level_20).status()));
-  const v1::Outcome outcome = complete_uncounted_item(rules_level_max);
+TEST_CASE("a failed assertion undoes its command") {
+  const v1::Outcome outcome = complete_uncounted_item();
   CHECK(outcome.status().code() == v1::ERROR_CODE_INTERNAL);
   CHECK_THAT(outcome.status().message(), assertion_in("item_places.cpp"));
 }

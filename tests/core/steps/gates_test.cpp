@@ -20,8 +20,18 @@ v1::PlanDocument gated_plan() {
   return made;
 }
 
-step_names run_past_timeout(current_plan_fixture& on, const v1::PlanDocument& document) {
-  on.create(document);
+/// Makes "ask" an array of approvals. Validation refuses that gate, but stored plans can have it.
+v1::Command with_array_as_gate(v1::PlanDocument document) {
+  current_plan_fixture::fan_out(*document.mutable_steps(1)->mutable_task(), 2, 0);
+  for (const int behind : {2, 3}) document.mutable_steps(behind)->set_trigger(v1::STEP_TRIGGER_COMPLETED);
+  v1::Command command = plan_fixture::create_command(document);
+  for (v1::PlannedStep& planned : *command.mutable_create_plan()->mutable_steps())
+    planned.mutable_step()->clear_trigger();
+  return command;
+}
+
+step_names run_past_timeout(current_plan_fixture& on, const v1::Command& creation) {
+  on.adopt(on.applied(creation));
   on.tick_all();
   on.now += 1'000;
   step_names ran = on.run_all();
@@ -33,26 +43,11 @@ step_names run_past_timeout(current_plan_fixture& on, const v1::PlanDocument& do
 
 TEST_CASE("an unanswered approval holds back every step behind it, whatever else they need") {
   current_plan_fixture on;
-  v1::PlanDocument document = gated_plan();
-  if (GENERATE(false, true)) {  // edition 2028 refuses this gate, but stored plans can have it
-    on.fan_out(*document.mutable_steps(1)->mutable_task(), 2, 0);
-    document = test::without_edition(document);
-  }
-  CHECK(run_past_timeout(on, document) == step_names{"build"});
+  const v1::Command creation =
+      GENERATE(false, true) ? with_array_as_gate(gated_plan()) : on.create_command(gated_plan());
+  CHECK(run_past_timeout(on, creation) == step_names{"build"});
   CHECK(on.status("ship").reason() == v1::REASON_NOT_APPROVED);
   CHECK(on.status("tell").reason() == v1::REASON_NOT_APPROVED);
-}
-
-TEST_CASE("an approval that timed out before the upgrade holds back a step that still waits") {
-  current_plan_fixture on{level_19};
-  on.create(gated_plan());
-  on.tick_all();
-  on.now += 1'000;
-  on.tick_all();
-  REQUIRE(on.status("ask").reason() == v1::REASON_NOT_APPROVED);
-  on.raise_to(level_20);
-  CHECK(on.run_all() == step_names{"build"});
-  CHECK(on.status("ship").reason() == v1::REASON_NOT_APPROVED);
 }
 
 TEST_CASE("a step with a 'when' of its own runs past an unanswered approval") {
@@ -60,23 +55,16 @@ TEST_CASE("a step with a 'when' of its own runs past an unanswered approval") {
   v1::PlanDocument document = gated_plan();
   document.mutable_steps(2)->set_trigger(GENERATE(v1::STEP_TRIGGER_COMPLETED, v1::STEP_TRIGGER_NONE_FAILED,
                                                   v1::STEP_TRIGGER_ANY_COMPLETED, v1::STEP_TRIGGER_ENDED));
-  CHECK(run_past_timeout(on, document) == step_names{"build", "ship", "tell"});
+  CHECK(run_past_timeout(on, on.create_command(document)) == step_names{"build", "ship", "tell"});
 }
 
-TEST_CASE("all_completed runs a step only if no need was passed over, and needs level 20") {
+TEST_CASE("all_completed runs a step only if no need was passed over") {
   current_plan_fixture on;
   v1::PlanDocument document = on.document({{"a"}, {"b"}, {"c", {"a", "b"}}});
   const bool runs = GENERATE(true, false);
   document.mutable_steps(1)->set_condition(runs ? "true" : "false");
   document.mutable_steps(2)->set_trigger(v1::STEP_TRIGGER_ALL_COMPLETED);
-  CHECK(run_past_timeout(on, document) == (runs ? step_names{"a", "b", "c"} : step_names{"a"}));
-
-  const v1::Command create = on.create_command(test::without_edition(document));
-  v1::Command append;
-  *append.mutable_append_steps()->mutable_steps() = create.create_plan().steps();
-  v1::Command schedule;
-  *schedule.mutable_set_schedule()->mutable_plan() = create.create_plan();
-  for (const v1::Command& command : {create, append, schedule}) CHECK(level_of(command) == level_20);
+  CHECK(run_past_timeout(on, on.create_command(document)) == (runs ? step_names{"a", "b", "c"} : step_names{"a"}));
 }
 
 TEST_CASE("a gate that would not hold a step back gets a warning") {

@@ -5,6 +5,7 @@
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
+#include "tests/core/machine/old_rows.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -12,8 +13,6 @@ using namespace hive::core;
 namespace {
 
 struct payload_fixture : machine_fixture {
-  using machine_fixture::machine_fixture;
-
   std::uint64_t created_with(std::size_t payload_bytes) {
     v1::TaskSpec made = spec();
     made.set_title("behind the payload");
@@ -54,10 +53,11 @@ TEST_CASE_METHOD(payload_fixture, "a payload is the same for its worker and for 
   CHECK(tables.size(table::task_payload) == 0);
 }
 
-TEST_CASE("a payload of an earlier level stays in its spec until that is written anew") {
-  payload_fixture hive{rules_level_min};
-  const auto task = hive.created_with(1'000);
-  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
+TEST_CASE("a payload that release 0.1.0 stored in its spec stays there until that is written anew") {
+  payload_fixture hive;
+  const auto task = hive.created_with(10);
+  test::rewrite_row<v1::TaskSpec>(hive.tables, table::task_spec, task,
+                                  [](v1::TaskSpec& spec) { spec.set_payload(std::string(1'000, '1')); });
   CHECK(hive.tables.size(table::task_payload) == 0);
   CHECK(hive.spec_of(task).payload().size() == 1'000);
   hive.move(task);

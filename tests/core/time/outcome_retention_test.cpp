@@ -107,14 +107,6 @@ TEST_CASE_METHOD(outcome_retention_fixture, "a retention by outcome does not cut
   check_purged_after(id, 60'000);
 }
 
-TEST_CASE("the rules of level 21 ignore a retention by outcome") {
-  outcome_retention_fixture node{level_21};
-  node.set_default_queue(kept_for(v1::Queue{}, 1'000, 0));
-  const auto id = node.created(kept_for(machine_fixture::spec(), 1'000, 0));
-  node.end_as(id, v1::TASK_STATE_COMPLETED);
-  node.check_purged_after(id, core_limits{}.retention_ms);
-}
-
 TEST_CASE_METHOD(deliveries_fixture, "a task that completes with lost work is kept like a failed task") {
   const std::uint64_t id = run(kept_for(holder_spec(), 1'000, 9'000));
   v1::TaskReport loss = step_report(id, step_named("say.state:1"));

@@ -321,20 +321,4 @@ TEST_CASE_METHOD(parking_fixture, "a parked report for an attempt that a client 
   CHECK(start_all() == task_ids{next});
 }
 
-TEST_CASE("below rules level 21 a parked report is refused, and a function that began there can park later") {
-  journal_fixture hive{level_20};
-  const auto id = hive.run();
-  hive.call(id, hive.of_type("ship"));
-  const v1::Outcome refused = hive.send(id, workflow_fixture::bug());
-  CHECK(hive.code_of(refused) == errc::invalid_argument);
-  CHECK(refused.status().field() == "parked");
-  hive.raise_to(level_21);
-  hive.sent(id, workflow_fixture::bug());
-  CHECK(hive.task(id).reason() == v1::REASON_PARKED);
-
-  v1::Command command;
-  command.mutable_start_bulk_change()->mutable_change()->mutable_filter()->set_is_parked(true);
-  CHECK(level_of(command) == 21);
-}
-
 }  // namespace hive::core

@@ -11,7 +11,7 @@ using task_ids = std::vector<std::uint64_t>;
 
 /// A journal_fixture whose worker also runs the type "flow" as a workflow.
 struct workflow_fixture : journal_fixture {
-  workflow_fixture() {
+  explicit workflow_fixture(std::uint32_t level = rules_level_max) : journal_fixture(level) {
     v1::WorkerSpec made = worker.spec();
     test::add_workflow(made, "flow");
     replace_worker(made);

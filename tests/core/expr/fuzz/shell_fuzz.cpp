@@ -19,7 +19,7 @@ constexpr std::string_view probe_mark = "\xFF";
 std::optional<std::string> probe_after(const std::string& script, const std::string& text, bool is_quoted) {
   expr::shell_value one;
   one.text = is_quoted ? expr::as_shell_text(text, expr::shell_context::word) : text;
-  one.has_quote = one.is_quote = is_quoted;
+  one.is_quote = is_quoted;
   std::vector values(static_cast<std::size_t>(std::count(script.begin(), script.end(), expr::shell_hole)), one);
   values.emplace_back().text = "a;'\"`\\\nb";
   expr::budget cost;

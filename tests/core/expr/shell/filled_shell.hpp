@@ -24,21 +24,21 @@ inline std::string run_payload(const std::string& script) {
 }
 
 /// Fills the payload as a step of a plan does.
-inline result<expr::filled_process> fill_with(const std::string& payload, const std::string& value) {
+inline result<std::string> fill_with(const std::string& payload, const std::string& value) {
   map_scope names{expr::write_json(expr::map{{"v", value}, {"shell", "bash"}})};
   expr::budget cost;
-  return expr::fill_process_template(payload, names, cost, /*is_strict=*/true, /*splits_lists=*/true);
+  return expr::fill_process_template(payload, names, cost);
 }
 
 /// Checks the payload as the submit of a plan does. `sample` has the type of `v`.
 inline result<std::vector<expr::code_risk>> check_at_submit(const std::string& payload,
                                                             const expr::value& sample = "") {
-  return expr::check_strict_process_template(payload, [&](const auto&) { return sample; });
+  return expr::check_process_template(payload, [&](const auto&) { return sample; });
 }
 
-inline std::string script_of(const expr::filled_process& filled) {
+inline std::string script_of(const std::string& filled) {
   expr::budget cost;
-  return expr::read_json(filled.payload, cost)->member("argv").as_list().back().as_string();
+  return expr::read_json(filled, cost)->member("argv").as_list().back().as_string();
 }
 
 }  // namespace hive::test

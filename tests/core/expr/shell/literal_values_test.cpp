@@ -93,7 +93,7 @@ bool passes_submit(const std::string& script, const expr::value& sample = "") {
 
 }  // namespace
 
-TEST_CASE("in a strict plan, bash gets every value literally, except the two bytes that it uses itself") {
+TEST_CASE("bash gets every value literally, except the two bytes that it uses itself") {
   const shell_sandbox bash{"bash"};
   const std::uint64_t first_seed = literal_setting("HIVE_PROPERTY_SEED", 1);
   const std::uint64_t count = literal_setting("HIVE_PROPERTY_SEQUENCES", 600);
@@ -115,7 +115,7 @@ TEST_CASE("in a strict plan, bash gets every value literally, except the two byt
   }
 }
 
-TEST_CASE("a strict plan takes only an integer where text cannot be kept literal") {
+TEST_CASE("a plan takes only an integer where text cannot be kept literal") {
   const std::string script = GENERATE(
       "p $((0 + @V))", "p $((A-@V - 7))", "((@V < 0)) && p -3", "[[ @V -lt 0 ]] && p -3", "l=(-3 a b); p ${l[@V]}",
       "p ${none:-@V}", "p \"${none:-@V}\"", "x=a-3b; p ${x:@V:2}", "p {@V..-3}", "declare -i n=@V; p $n", "eval p @V",
@@ -131,7 +131,7 @@ TEST_CASE("a strict plan takes only an integer where text cannot be kept literal
   CHECK(shell_sandbox{"bash"}.run(script_of(*filled)) == "[-3]");
 }
 
-TEST_CASE("a strict plan refuses a value that would be more than text") {
+TEST_CASE("a plan refuses a value that would be more than text") {
   const std::string script = GENERATE("p \\@V", "c <<@V\na", "read @V", "p a >&@V", "declare -a l=@V", "l=([@V]=1)",
                                       "ssh host ls @Q", "p ${{ '-x ' + quote(v) }}", "p ${{ raw(v) + v }}");
   CAPTURE(script);
@@ -145,7 +145,7 @@ TEST_CASE("a value in an array inside a command substitution arrives unchanged")
   CHECK(shell_sandbox{"bash"}.run(script_of(*filled)) == join(split("[@][@][@]", '@'), value));
 }
 
-TEST_CASE("raw() is code in a strict plan, and the values after it stay literal") {
+TEST_CASE("raw() is code, and the values after it stay literal") {
   const auto filled = fill_with(strict_payload("p ${{ raw(v) }} @V\""), "$A \"b");
   REQUIRE(filled);
   CHECK(shell_sandbox{"bash"}.run(script_of(*filled)) == "[1][b $A \"b]");

@@ -74,7 +74,7 @@ TEST_CASE("a shell is found behind options and wrappers, in a script and on stan
       R"({"script":"#!/usr/bin/env -S bash -e\nx @V"})", R"({"script":"x @V","interpreter":["env","bash","-eu"]})",
       R"({"argv":["${{ shell }}","-c","x @V"]})", R"({"script":"x @V","interpreter":["${{ shell }}"]})");
   CAPTURE(payload);
-  CHECK_THAT(fill_with(with_templates(payload), "a; b")->payload, Catch::Contains("x 'a; b'"));
+  CHECK_THAT(fill_with(with_templates(payload), "a; b").value(), Catch::Contains("x 'a; b'"));
 }
 
 TEST_CASE("text that no shell reads is not escaped") {
@@ -84,7 +84,7 @@ TEST_CASE("text that no shell reads is not escaped") {
                R"({"argv":["sh","-c","cat"],"stdin":"x @V"})", R"({"script":"a","env":{"A":"x @V"}})",
                R"({"script":"#!/usr/bin/python3\nx @V"})");
   CAPTURE(payload);
-  CHECK_THAT(fill_with(with_templates(payload), "a; b")->payload, Catch::Contains("x a; b"));
+  CHECK_THAT(fill_with(with_templates(payload), "a; b").value(), Catch::Contains("x a; b"));
 }
 
 TEST_CASE("a value that another program runs as code is a risk, or is refused") {

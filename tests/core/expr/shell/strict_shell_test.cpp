@@ -39,11 +39,25 @@ TEST_CASE("a shell that cannot be made to stop is refused") {
   CHECK_FALSE(expr::with_strict_shell(R"({"script": "#!/usr/bin/env -S A='b c' bash\nx"})"));
 }
 
+TEST_CASE("lax shell code turns off the checks that its own command line does not ask for") {
+  const auto [payload, expected] = GENERATE(table<std::string, std::string>({
+      {R"({"argv":["sh","-c","x"]})", R"({"argv":["sh","-c","set +eu +o pipefail; x"]})"},
+      {R"({"argv":["sh","-ec","x"]})", R"({"argv":["sh","-ec","set +u +o pipefail; x"]})"},
+      {R"({"argv":["bash","-o","nounset","-c","x"]})",
+       R"({"argv":["bash","-o","nounset","-c","set +e +o pipefail; x"]})"},
+      {R"({"argv":["bash","-euo","pipefail","-c","x"]})", R"({"argv":["bash","-euo","pipefail","-c","x"]})"},
+      {R"({"argv":["bash"],"stdin":"x"})", R"({"argv":["bash"],"stdin":"set +eu +o pipefail; x"})"},
+      {R"({"script":"#!/bin/bash\nx"})", R"({"script":"#!/bin/bash\nset +eu +o pipefail; x"})"},
+      {R"({"argv":["python3","-c","x"]})", R"({"argv":["python3","-c","x"]})"},
+  }));
+  CHECK(expr::with_lax_shell(payload) == expected);
+}
+
 TEST_CASE("a value is escaped for a shell behind any launcher") {
   const std::string launcher = GENERATE(R"("micromamba", "run", "-n", "tools")", R"("conda", "run", "-n", "R")",
                                         R"("bwrap", "--ro-bind", "/", "/")", R"("./own-wrapper")");
   const std::string payload = R"({"script": "wc ${{ v }}", "interpreter": [)" + launcher + R"(, "bash", "-e"]})";
-  CHECK_THAT(fill_with(payload, "a;b")->payload, Catch::Contains("wc 'a;b'"));
+  CHECK_THAT(fill_with(payload, "a;b").value(), Catch::Contains("wc 'a;b'"));
 }
 
 }  // namespace hive::test

@@ -1,0 +1,96 @@
+// Plans that were stored before release 2.0 continue under today's rules, but without the cache.
+#include <string>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "core/records/file_rows.hpp"
+#include "tests/core/machine/old_rows.hpp"
+#include "tests/core/plans/current_plan_fixture.hpp"
+
+namespace hive::core {
+namespace {
+
+struct old_plan_fixture : current_plan_fixture {
+  /// One cached step, or array, which does the same work whatever its name is.
+  static v1::PlanDocument cached_work(const std::string& name, bool is_array) {
+    v1::PlanDocument made = document({{name}});
+    made.mutable_steps(0)->mutable_task()->mutable_cache();
+    if (is_array) fan_out(*made.mutable_steps(0)->mutable_task(), 1, 0);
+    return made;
+  }
+  void create_old(v1::Command command) {
+    v1::BeginPlan& begin = *command.mutable_create_plan()->mutable_begin();
+    test::clear_plan_flags(*begin.mutable_document());
+    if (begin.has_documents()) test::clear_plan_flags(*begin.mutable_documents()->mutable_head());
+    adopt(applied(std::move(command)));
+    REQUIRE_FALSE(spec().has_guarded_inputs());
+  }
+  [[nodiscard]] v1::FileStoreStatus totals() const { return read_file_ledger(tables.inner).totals(); }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(old_plan_fixture, "an old plan's command continues in its stored shell, and takes values literally") {
+  v1::Command command = create_command(document({{"first"}, {"then", {"first"}}}));
+  v1::PlannedStep& then = *command.mutable_create_plan()->mutable_steps(1);
+  then.mutable_step()->set_has_templates(true);
+  then.mutable_task()->set_type("process");
+  then.mutable_task()->set_payload(R"({"argv":["/bin/sh","-c","echo ${{ steps.first.json }}"]})");
+  create_old(command);
+  REQUIRE(lease() == step_names{"first"});
+  complete("first", R"("a b; c")");
+  REQUIRE(lease() == step_names{"then"});
+  CHECK(assignments["then"].spec().payload() == R"({"argv":["/bin/sh","-c","echo 'a b; c'"]})");
+  complete("then");
+  CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+}
+
+TEST_CASE_METHOD(old_plan_fixture, "an old plan misses the cache, and stores nothing in it") {
+  const bool is_array = GENERATE(false, true);
+  const v1::PlanDocument made = cached_work("a", is_array);
+  const step_names all{is_array ? "a[0]" : "a"};
+  create_old(create_command(made));
+  CHECK(run_all() == all);
+  CHECK(totals().cache_entries() == 0);
+
+  create(made);
+  CHECK(run_all() == all);
+  create_old(create_command(made));
+  CHECK(run_all() == all);
+  CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+  CHECK(totals().cache_hits() == 0);
+  CHECK(totals().cache_entries() == 1);
+
+  create(made);
+  CHECK(run_all().empty());
+}
+
+TEST_CASE_METHOD(old_plan_fixture, "a step of an old plan that was waiting for a twin does its own work") {
+  const bool is_array = GENERATE(false, true);
+  const bool does_twin_complete = GENERATE(false, true);
+  CAPTURE(is_array, does_twin_complete);
+  const std::string index = is_array ? "[0]" : "";
+  create(cached_work("twin", is_array));
+  REQUIRE(lease() == step_names{"twin" + index});
+  const std::uint64_t twin = ids.at("twin" + index);
+  create(cached_work("waiter", is_array));
+  REQUIRE(lease().empty());
+  const std::uint64_t waiter = is_array ? status("waiter").array_id() : ids.at("waiter");
+  REQUIRE(task(waiter).reason() == v1::REASON_SAME_KEY_RUNNING);
+  test::make_plan_old(tables, plan);
+  REQUIRE(rules.load(tables));
+
+  ids["twin"] = twin;
+  if (does_twin_complete) {
+    complete("twin");
+  } else {
+    fail("twin");
+  }
+  CHECK(run_all() == step_names{"waiter" + index});
+  CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+  CHECK(totals().cache_hits() == 0);
+  CHECK(totals().cache_entries() == (does_twin_complete ? 1 : 0));
+}
+
+}  // namespace hive::core
