@@ -60,7 +60,7 @@ class multiplying_run {
       for (const core::assignment& made : out.assignments) held_.push_back(made.message);
       check_growth();
     });
-    std::string text = concat({"edition: 2028\nparams: {text: x}\nsteps:\n", kind.steps, "\n"});
+    std::string text = concat({"params: {text: x}\nsteps:\n", kind.steps, "\n"});
     for (int i = 0; i < count_; ++i) text += with_all_replaced(kind.each, "#", std::to_string(i)) + "\n";
     text = with_all_replaced(text, "TEXT", "'${{ params.text }}'");
     text = with_all_replaced(text, "ITEMS", "'${{ range(" + std::to_string(count_) + ") }}'");

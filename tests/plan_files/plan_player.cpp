@@ -10,7 +10,6 @@
 #include "core/views/array_views.hpp"
 #include "plan_files/argo.hpp"
 #include "plan_files/plan_files.hpp"
-#include "tests/plan_files/edition.hpp"
 
 namespace hive::test {
 namespace {
@@ -42,8 +41,8 @@ std::string describe_place(const v1::PlanStep& step, const v1::TaskSpec& spec) {
 
 std::string plan_player::play(const std::string& document, const std::vector<std::string>& script) {
   const bool is_argo = document.find("kind: Workflow") != std::string::npos;
-  const auto read = is_argo ? plan_files::read_argo(document, "argo.yaml", {})
-                            : plan_files::read_plan(with_edition(document), "plan.yaml");
+  const auto read =
+      is_argo ? plan_files::read_argo(document, "argo.yaml", {}) : plan_files::read_plan(document, "plan.yaml");
   if (!read) return "> refused: " + read.failure().message + "\n";
   read_script(script);
   v1::PlanDocument whole = read->document();

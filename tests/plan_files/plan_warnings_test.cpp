@@ -3,7 +3,6 @@
 #include <catch2/catch.hpp>
 
 #include "plan_files/plan_files.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 
@@ -19,13 +18,13 @@ std::string plan_with(const std::string& step, int count = 1) {
 }
 
 std::vector<std::string> warnings_of(const std::string& step, int count = 1) {
-  const auto plan = plan_files::read_plan(test::with_edition(plan_with(step, count)), "plan.yaml");
+  const auto plan = plan_files::read_plan(plan_with(step, count), "plan.yaml");
   if (!plan) FAIL(plan.failure().message);
   return plan_files::find_warnings(*plan);
 }
 
 std::string refusal_of(const std::string& text) {
-  const auto plan = plan_files::read_plan(test::with_edition(text), "plan.yaml");
+  const auto plan = plan_files::read_plan(text, "plan.yaml");
   return plan ? "accepted" : plan.failure().message;
 }
 

@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 
 #include "plan_files/plan_files.hpp"
-#include "tests/plan_files/edition.hpp"
 #include "tests/temporary_folder.hpp"
 
 using namespace hive;
@@ -14,7 +13,7 @@ using nlohmann::json;
 namespace {
 
 v1::PlanDocument read(const std::string& text) {
-  auto document = plan_files::read_plan(test::with_edition(text), "plan.yaml");
+  auto document = plan_files::read_plan(text, "plan.yaml");
   if (!document) FAIL(document.failure().message);
   return document->document();
 }
@@ -160,7 +159,7 @@ TEST_CASE("a plan without a name takes the file's, cut between characters") {
   const test::temporary_folder folder;
   const auto name_of = [&](const std::string& stem) {
     const auto path = (folder.path() / (stem + ".yaml")).string();
-    std::ofstream{path} << test::with_edition("steps: [{name: a, run: x}]\n");
+    std::ofstream{path} << "steps: [{name: a, run: x}]\n";
     const auto plan = plan_files::read_plan_file(path);
     REQUIRE(plan);
     return plan->head().name();
@@ -172,6 +171,36 @@ TEST_CASE("a plan without a name takes the file's, cut between characters") {
   CHECK(name_of("a" + letters) == ("a" + letters).substr(0, 127));
   CHECK(name_of("latin \xE4") == "latin \xEF\xBF\xBD");
   CHECK(name_of("a\nb") == "a b");
+}
+
+TEST_CASE("every plan and sub-plan has the plan flags, and 'edition: 2028' changes nothing") {
+  const v1::PlanDocument plain = read("steps: [{name: a, plan: {steps: [{name: b, run: x}]}}]");
+  for (const v1::PlanDocument& one : {plain, plain.steps(0).sub_plan().document()})
+    CHECK((one.is_strict() && one.has_guarded_steps() && one.has_hermetic_cache() && one.has_guarded_inputs()));
+  const std::string text =
+      GENERATE("edition: 2028\nsteps: [{name: a, plan: {steps: [{name: b, run: x}]}}]",
+               "steps: [{name: a, plan: {steps: [{name: b, run: x}], edition: 2028}}]",
+               R"({"steps": [{"name": "a", "plan": {"steps": [{"name": "b", "run": "x"}]}}], "edition": 2028})");
+  CHECK(read(text).DebugString() == plain.DebugString());
+}
+
+TEST_CASE("another edition and the key 'strict' are refused with the step to take, also in a sub-plan") {
+  const auto [entry, says] = GENERATE(table<std::string, std::string>({
+      {"edition: 2027", "every plan has the rules of 2028"},
+      {"edition: 2029", "every plan has the rules of 2028"},
+      {"edition: [2028]", "every plan has the rules of 2028"},
+      {"strict: true", "every plan is strict"},
+      {"strict: false", "every plan is strict"},
+  }));
+  const bool is_inner = GENERATE(false, true);
+  const std::string own = "{" + entry + ", steps: [{name: b, run: x}]}";
+  CAPTURE(own, is_inner);
+  const auto plan = plan_files::read_plan(is_inner ? "steps: [{name: a, plan: " + own + "}]" : own, "plan.yaml");
+  REQUIRE_FALSE(plan);
+  CHECK(plan.failure().code == errc::invalid_argument);
+  CHECK(plan.failure().field == (is_inner ? "steps[0].plan." : "") + entry.substr(0, entry.find(':')));
+  CHECK_THAT(plan.failure().message,
+             Catch::Contains(says) && Catch::Contains("Delete this key; see docs/upgrade/2.0.md"));
 }
 
 TEST_CASE("a plan of ten thousand steps is read") {

@@ -41,7 +41,9 @@ TEST_CASE("a workflow instance becomes steps that sleep the recorded time times 
   const auto plan = plan_files::read_wfformat(two_tasks().dump(), "w.json", {0.001});
   REQUIRE(plan.has_value());
   REQUIRE(plan->size() == 2);
-  CHECK(plan->head().name() == "w");
+  const v1::PlanDocument& head = plan->head();
+  CHECK(head.name() == "w");
+  CHECK((head.is_strict() && head.has_guarded_steps() && head.has_hermetic_cache() && head.has_guarded_inputs()));
   CHECK(plan->step(0).task().payload() == R"({"argv":["sleep","0.012000"]})");
   CHECK(plan->step(0).task().type() == "process");
   CHECK(plan->step(1).needs(0) == "a");

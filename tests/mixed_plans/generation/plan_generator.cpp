@@ -30,7 +30,6 @@ class plan_writer {
 
   json write(int steps_max) {
     json plan;
-    if (depth_ == 0) plan["edition"] = 2028;
     plan["params"] = {{"n", 1}, {"list", {1, 2}}, {"file", {{"type", "object"}}}};
     if (random_.wants("default file", 4)) plan["params"]["file"]["default"] = json::parse(materials_.file_value());
     if (materials_.has_external_inputs) plan["params"]["data"] = {{"type", "external"}, {"default", location()}};

@@ -5,7 +5,6 @@
 
 #include "plan_files/argo.hpp"
 #include "plan_files/plan_files.hpp"
-#include "tests/plan_files/edition.hpp"
 
 namespace {
 
@@ -13,7 +12,7 @@ using namespace hive;
 
 /// The first step's title and payload, or why the file is refused.
 std::string first_step_of(const std::string& text) {
-  const auto plan = plan_files::read_plan(test::with_edition(text), "p.yaml");
+  const auto plan = plan_files::read_plan(text, "p.yaml");
   return plan ? plan->step(0).task().title() + plan->step(0).task().payload() : plan.failure().message;
 }
 
@@ -80,10 +79,9 @@ TEST_CASE("a written-out matrix that is too large to expand is refused with its 
 
 TEST_CASE("a step can set the remaining fields of its task") {
   const auto plan = plan_files::read_plan(
-      test::with_edition(
-          "steps: [{name: a, type: t, title: '${{ plan.name }}', description: d, stage: s, annotations: {k: v}, delay: "
-          "1m30s,"
-          " start_at: 2027-01-01, content_type: text/csv, payload: 'a,b'}]"),
+      "steps: [{name: a, type: t, title: '${{ plan.name }}', description: d, stage: s, annotations: {k: v}, delay: "
+      "1m30s,"
+      " start_at: 2027-01-01, content_type: text/csv, payload: 'a,b'}]",
       "p.yaml");
   REQUIRE(plan);
   const v1::TaskSpec task = plan->step(0).task();

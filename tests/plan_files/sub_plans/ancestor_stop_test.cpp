@@ -2,6 +2,8 @@
 #include <string>
 
 #include "core/records/record_reader.hpp"
+#include "core/tables/scans.hpp"
+#include "tests/core/machine/old_rows.hpp"
 #include "tests/plan_files/sub_plans/nested_plans.hpp"
 
 using namespace hive;
@@ -51,11 +53,16 @@ TEST_CASE_METHOD(deep_plan, "no step or item is leased below a plan that has jus
   CHECK(at("outer[0]/middle/a").state() == v1::TASK_STATE_CANCELED);
 }
 
-TEST_CASE("a cancel also holds in sub-plans that rules level 20 has created") {
-  deep_plan hive{{}, level_20};
+TEST_CASE("a cancel also holds in sub-plans that release 1.1.0 has created") {
+  deep_plan hive;
   hive.nest(three_kinds);
+  hive.is_checking = false;
+  // Its tasks have no place in a family.
+  for (const std::string& row : keys_with_prefix(hive.tables, table::task_status, {}, 1'000)) {
+    test::rewrite_row<v1::TaskStatus>(hive.tables, table::task_status, read_u64(row, 0),
+                                      [](v1::TaskStatus& status) { status.clear_family(); });
+  }
   hive.cancel();
-  hive.raise_to(rules_level_max);
   CHECK(hive.take_at_once().empty());
 }
 

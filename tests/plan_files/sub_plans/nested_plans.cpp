@@ -8,17 +8,12 @@
 #include "core/scope/array_rows.hpp"
 #include "core/state/rules_level.hpp"
 #include "plan_files/included_files.hpp"
-#include "tests/plan_files/edition.hpp"
 
 namespace hive::core {
 
 result<v1::PlanDocument> nested_plans::read_document(const std::string& yaml) const {
-  // Tests of older data create their plans before they raise the level.
-  const auto text_of = [this](const std::string& text) {
-    return rules.rules_level() < level_23 ? text : test::with_edition(text);
-  };
-  const auto read = plan_files::read_plan_with_includes(text_of(yaml), "main.yaml", [&](const std::string& path) {
-    return files.contains(path) ? result<std::string>{text_of(files.at(path))}
+  const auto read = plan_files::read_plan_with_includes(yaml, "main.yaml", [&](const std::string& path) {
+    return files.contains(path) ? result<std::string>{files.at(path)}
                                 : error{errc::not_found, path + ": cannot be opened", {}};
   });
   if (!read) return read.failure();
@@ -91,7 +86,7 @@ void nested_plans::stage_rerun(plan_draft& draft, const std::string& source_revi
 result<v1::RerunPlanResponse> nested_plans::rerun(const v1::RerunPlanRequest& request, const std::string& new_yaml) {
   const auto earlier = read_stored_plan(tables.inner, plan_id{plan});
   if (!earlier) return earlier.failure();
-  auto draft = draft_again(*earlier, new_yaml.empty() ? request : v1::RerunPlanRequest{}, {});
+  result<plan_draft> draft = new_yaml.empty() ? draft_again(*earlier, request, {}) : plan_draft{};
   if (!draft) return draft.failure();
   if (!new_yaml.empty()) {
     v1::RerunPlanRequest with_document = request;

@@ -1,6 +1,7 @@
 #include <string>
 
 #include "core/records/file_rows.hpp"
+#include "tests/core/machine/old_rows.hpp"
 #include "tests/plan_files/sub_plans/nested_plans.hpp"
 
 using namespace hive;
@@ -70,6 +71,34 @@ TEST_CASE_METHOD(nested_plans, "a rerun from a step runs it and all behind it, i
   CHECK_THAT(explain(id_of("docs")), Contains("Reused from " + to_string(task_id{old_docs})));
   CHECK(result_of(plan) == "2");
   CHECK(state_of(first) == v1::PLAN_STATE_COMPLETED);
+}
+
+TEST_CASE_METHOD(nested_plans, "an old plan is rerun only from its file, and then repeats its commands and arrays") {
+  const std::string yaml =
+      "steps: [{name: call, type: t}, {name: command, run: x}, {name: each, type: t, array: 1-1}, {name: last, type: "
+      "t}]";
+  submit(yaml);
+  run();
+  test::make_plan_old(tables, plan);
+  const auto refused = rerun(rerun_from("last"));
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().code == errc::failed_precondition);
+  CHECK_THAT(refused.failure().message, Contains("hivectl plan retry") && Contains("--file"));
+
+  CHECK_THAT(reason_for(rerun(rerun_from("last"), yaml), "command"), Contains("stored before release 2.0"));
+  CHECK(run() == step_paths{"command", "each[0]", "last"});
+  CHECK(rerun(rerun_from("last")));  // the new plan is not old
+}
+
+TEST_CASE_METHOD(nested_plans, "a plan with an old sub-plan is not rerun without its file") {
+  v1::Command command = prepare("steps: [{name: outer, plan: {steps: [{name: inner, type: t}]}}]").value();
+  for (v1::PreparedPlan& inner : *command.mutable_create_plan()->mutable_begin()->mutable_documents()->mutable_plans())
+    test::clear_plan_flags(*inner.mutable_head());
+  adopt(applied(command));
+  CHECK(run() == step_paths{"outer/inner"});
+  const auto refused = rerun(rerun_from("outer"));
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().code == errc::failed_precondition);
 }
 
 TEST_CASE_METHOD(nested_plans, "a rerun of the failed steps keeps the rest, and one from the set-up brings that back") {

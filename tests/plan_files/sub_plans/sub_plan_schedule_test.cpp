@@ -13,8 +13,8 @@ TEST_CASE_METHOD(nested_plans, "a schedule that was stored without its plan's do
   set.mutable_spec()->mutable_plan()->add_steps()->set_name("a");
   *set.mutable_plan() = prepare("{params: {n: 1}, steps: [{name: a}]}")->create_plan();
   set.set_is_new(true);
-  v1::Command as_of_level_19 = command;
-  as_of_level_19.mutable_set_schedule()->mutable_plan()->mutable_begin()->clear_documents();
-  applied(as_of_level_19);
+  v1::Command as_of_release_1 = command;
+  as_of_release_1.mutable_set_schedule()->mutable_plan()->mutable_begin()->clear_documents();
+  applied(as_of_release_1);
   CHECK(applied(command).is_replay());
 }

@@ -164,8 +164,9 @@ TEST_CASE_METHOD(nested_plans, "sub-plans nest 16 deep, also through a shared fi
   CHECK_THAT(
       refusal_of("{steps: [{name: a, plan: deep.yaml}, {name: b, plan: {steps: [{name: c, plan: deep.yaml}]}}]}"),
       Contains("at most 16 deep"));
-  // Without the outer braces, the edition follows the steps, and the reader loads the included file twice.
-  CHECK_THAT(refusal_of("steps: [{name: a, plan: deep.yaml}, {name: b, plan: {steps: [{name: c, plan: deep.yaml}]}}]"),
+  // The defaults follow the steps, so the reader loads the included file twice.
+  CHECK_THAT(refusal_of("steps: [{name: a, plan: deep.yaml}, {name: b, plan: {steps: [{name: c, plan: deep.yaml}]}}]\n"
+                        "defaults: {priority: 1}"),
              Contains("at most 16 deep"));
   submit(nested_in_place(16));
   CHECK(run().size() == 1);

@@ -24,7 +24,7 @@ std::string wide_plan(int width, const std::string& step = "type: t") {
 }
 
 struct large_tree : nested_plans {
-  explicit large_tree(std::uint32_t level = rules_level_max) : nested_plans({}, level) { is_checking = false; }
+  large_tree() { is_checking = false; }
 
   [[nodiscard]] std::uint64_t task_count() const { return tables.size(table::task_status); }
   [[nodiscard]] std::uint64_t pending() const {
@@ -166,34 +166,4 @@ TEST_CASE_METHOD(large_tree, "steps that wait for a signal do not count against 
   submit(nested_arrays(1, 11, "{steps: [{name: hold, array: 1-1000, wait: {signal: go}}]}"));
   CHECK(tables.size(table::signal_wait) >= 11'000);
   CHECK(tables.size(table::family_load) == 0);
-}
-
-TEST_CASE("a tree that has grown at level 20 holds up nobody after the raise, and stops growing") {
-  large_tree hive{level_20};
-  const std::uint64_t large = hive.adopt(hive.applied(*hive.prepare(nested_arrays(3, 1000))));
-  for (; hive.tables.size(table::timer) < 20'000; ++hive.now) hive.tick();
-  hive.raise_to(rules_level_max);
-
-  v1::Command delayed;
-  delayed.mutable_create_task()->mutable_spec()->set_type("other");
-  delayed.mutable_create_task()->mutable_spec()->set_delay_ms(100);
-  const std::uint64_t id = hive.applied(delayed).id();
-  hive.now += 100;
-  CHECK(hive.ticks_while(id, v1::TASK_STATE_SCHEDULED) == 1);
-
-  // Another client's plan needs a tick for each level, on the way down and on the way up.
-  const std::uint64_t small =
-      hive.adopt(hive.applied(*hive.prepare(nested_arrays(1, 1, "{steps: [{name: a, wait: 1ms}]}"))));
-  CHECK(hive.ticks_while(small, v1::TASK_STATE_RUNNING) <= 8);
-  const std::uint64_t unwanted = hive.adopt(hive.applied(*hive.prepare(nested_arrays(1, 1))));
-  for (int i = 0; i < 3; ++i) hive.tick();
-  hive.cancel();
-  CHECK(hive.ticks_while(unwanted, v1::TASK_STATE_RUNNING) <= 10);
-  REQUIRE(hive.rules.next_due_unix_ms(hive.tables) < hive.now - 100);  // the backlog was there all the time
-
-  hive.plan = large;
-  hive.tick_all();
-  CHECK(hive.task_count() < 12 * family_pending_max);
-  CHECK(hive.tables.size(table::timer_backlog) == 0);
-  hive.expect_consistent();
 }
