@@ -47,11 +47,12 @@ void hold_old_label(workspace& work) {
   v1::HoldTasks& hold = *command.mutable_hold_tasks();
   hold.set_name(core::label_hold(old_label()));
   hold.set_is_held(true);
-  hold.set_message(
+  const std::string message =
       "This plan " + what_changed +
       ". Check its file with hivectl plan submit --dry-run. Then cancel it with hivectl plan cancel --all, "
       "or let all such plans continue with hivectl hold release " +
-      hold.name());
+      hold.name();
+  hold.set_message(std::string{core::cut_text(message, work.rules().limits().reason_text_bytes_max)});
   apply_or_throw(work, std::move(command));
 }
 
