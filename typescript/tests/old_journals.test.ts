@@ -34,16 +34,17 @@ test("an open undo block without a record gets the undo of the new code", async 
   expect(await replay(flow, woken("undo block"))).toMatchObject({ isFinished: true, result: 1 });
 });
 
-test("a step without stored arguments is matched by its digest, and a change shows the new ones", async () => {
+test("a step is matched by its digest, and a change does not repeat the arguments that were stored", async () => {
   const welcome = (greeting: string) =>
     flowOf(async (ctx) => {
       await ctx.step("mail", (text, apiKey) => text.length + apiKey.length, { args: [greeting, "hunter2"] });
       return ctx.signal("go");
     });
   expect(await replay(welcome("Helo"), woken("step with arguments"))).toMatchObject({ isFinished: true, result: 1 });
-  await expect(replay(welcome("Hello"), woken("step with arguments"))).rejects.toThrow(
-    'the step mail was recorded with other arguments (now: {"text":"Hello","apiKey":"***"});',
-  );
+  const stored = woken("step with arguments");
+  Object.assign(stored.entries[0] ?? {}, { arguments: { text: "Helo", apiKey: "***" } });
+  expect(await replay(welcome("Helo"), stored)).toMatchObject({ isFinished: true, result: 1 });
+  await expect(replay(welcome("Hello"), stored)).rejects.toThrow("the step mail was recorded with other arguments;");
 });
 
 test("recorded defaults stay, even one under the name of a secret", async () => {

@@ -4,6 +4,7 @@ import type { Handle, Schema } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { delicateParts, formOf } from "../src/durable/results/seen_forms.js";
 import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
 
 await sharedNode();
@@ -255,4 +256,12 @@ test("an operator drops a signal that has parked an entity, and a wider schema d
   expect(booked).toEqual([{ id: expect.any(String) }]);
   expect((await run.get()).status.lost_work?.count).toBe(1);
   await expect.poll(() => run.journal().then(JSON.stringify)).not.toContain("ctx.drop"); // after its restart
+});
+
+test("a default counts as a secret by the words of its name", () => {
+  const secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "dbPassword", "Authorization"];
+  secret.push("SSHKey", "JWTSecret", "KEYs", "passphrase", "db_pwd", "credentials", "Cookie");
+  const names = [...secret, "keyword", "monkey", "secretary", "tokenizer"];
+  const form = formOf(Object.fromEntries(names.map((name) => [name, "text"])), {});
+  expect([...delicateParts(form, {}, "")].map(([path]) => path.slice(1))).toEqual(secret);
 });

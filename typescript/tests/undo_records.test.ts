@@ -1,8 +1,8 @@
-// What the journal records: open undo blocks, and the arguments of steps.
+// What the journal records: open undo blocks, and the digests of arguments.
 import { type Handle, TaskError, type WorkflowContext } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
-import { expect, vi } from "vitest";
-import { BYTES_MAX, shownArguments } from "../src/durable/api/shown_arguments.js";
+import { expect } from "vitest";
+import { digestOf, fingerprintOf } from "../src/durable/digests.js";
 import { test } from "./run_length.js";
 import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
 
@@ -59,16 +59,14 @@ async function canceled(run: Handle): Promise<string> {
 test.each([
   [{ waitsInside: false }, "the run is inside ctx.undo(refund), but this code lacks or has left it"],
   [{ name: "repay" }, "the run is inside ctx.undo(refund), but this code lacks or has left it"],
-  [{ cents: 1000 }, 'entered with other arguments (recorded: {"amount":900}; now: {"amount":1000})'],
+  [{ cents: 1000 }, "ctx.undo(refund) was entered with other arguments;"],
 ])("an open block that changes by %j parks the run until the code is restored", async (change, problem) => {
   const refunds: number[] = [];
   const { deploy, run } = await suspended(order(refunds));
   const { rehearsed } = await deploy(order(refunds, change), { onChange: "fail" });
   expect(rehearsed).toEqual([["bug", expect.stringContaining(problem)]]);
   await run.cancel();
-  const parking = await bugOf(run);
-  expect(parking).not.toContain("900");
-  await expect.poll(async () => parking + (await run.logs())).toContain(problem);
+  expect(await bugOf(run)).toContain(problem);
   await deploy(order(refunds));
   expect([(await run.ended()).status.state, refunds]).toEqual(["canceled", [900]]);
 });
@@ -172,29 +170,31 @@ test("a canceled function that awaits a plain promise runs its undos, from the i
   expect(await run.logs()).toContain("the block of the undo 'inner' still awaits a plain promise");
 });
 
-test("a changed argument is shown in the log and a rehearsal, but not in the parking", async () => {
-  const shown = ' (recorded: {"text":"Helo","apiKey":"***"}; now: {"text":"Hello","apiKey":"***"});';
-  const welcome = (greeting: string) => async (ctx: WorkflowContext) => {
-    await ctx.step("mail", (text, apiKey) => text.length + apiKey.length, { args: [greeting, "hunter2"] });
-    return ctx.signal("go");
+test("neither the journal nor the report of a change shows the arguments of a step or an undo", async () => {
+  const send = (text: string, url: string) => text.length + url.length;
+  const welcome = (greeting: string) => (ctx: WorkflowContext) => {
+    const block = async () => {
+      await ctx.step("mail", send, { args: [greeting, "smtp://ada:hunter2@mail"] });
+      return ctx.signal("go");
+    };
+    return ctx.undo("recall", send, block, { args: ["Sorry", "smtp://ada:hunter2@mail"] });
   };
   const { deploy, run } = await suspended(welcome("Helo"));
-  const [entry] = await run.journal();
-  expect(entry?.arguments).toEqual({ text: "Helo", apiKey: "***" });
   const { rehearsed } = await deploy(welcome("Hello"));
   await run.signal("go", 1);
   const parking = await bugOf(run);
-  const problem = "the step mail was recorded with other arguments";
-  expect(parking).toContain(`${problem} (the task's log and a rehearsal show the arguments);`);
+  const problem = "the step mail was recorded with other arguments;";
+  expect(parking).toContain(problem);
   expect(parking).toContain('use onChange: "fail"');
-  expect(parking).not.toContain("Hel");
-  expect(rehearsed).toEqual([["bug", expect.stringContaining(problem + shown)]]);
-  await expect.poll(async () => parking + (await run.logs())).toContain(problem + shown);
+  expect(rehearsed).toEqual([["bug", expect.stringContaining(problem)]]);
+  const journal = await run.journal();
+  expect(journal.filter(({ digest }) => digest).map(({ key }) => key.name)).toEqual(["ctx.undo:recall", "mail"]);
+  expect(JSON.stringify([journal, parking, rehearsed, await run.logs()])).not.toMatch(/Hell?o|Sorry|hunter2/);
   await deploy(welcome("Hello"), { onChange: "fail" });
   expect(await run.result()).toBe(1);
 });
 
-test("a step that is tried again with accepted arguments shows those", async () => {
+test("a step that is tried again with accepted arguments uses them, and keeps its first digest", async () => {
   const post = (host: string) => {
     if (host === "typo") throw new TaskError("no such host", { retryAfter: 3_600_000 });
   };
@@ -203,57 +203,6 @@ test("a step that is tried again with accepted arguments shows those", async () 
   await deploy(notify("right"), { onChange: "fail" });
   await run.move({ delay: "0s" });
   await run.result();
-  expect((await run.journal())[0]?.arguments).toEqual({ host: "right" });
-});
-
-const shownValue = (given: unknown) => Object(shownArguments((value: unknown) => value, [given])).value;
-
-test("arguments get the names of their parameters, and secrets are masked", () => {
-  const source = (text: string): object => new Function(`return ${text}`)();
-  const shown = (text: string) => shownArguments(source(text), ["a", "b", "c"]);
-  expect(shown("async token => 1")).toEqual({ token: "***", 1: "***", 2: "***" });
-  expect(shown("(user, ...args) => 1")).toEqual({ user: "a", args: "***" });
-  expect(shown("((user, password) => 1).bind(null)")).toEqual({ 0: "***", 1: "***", 2: "***" });
-  expect(shown("function f({ a, b } = [1, 2], /* x, */ to = ',)', password) {}")).toEqual({ 0: "a", to: "b", password: "***" });
-  expect(shown("(user, ...keys) => 1")).toEqual({ user: "a", keys: "***" });
-  const comment = `/**${"\n * the login, never logged".repeat(100)} */`;
-  expect(shown(`(user, ${comment} password) => 1`)).toEqual({ user: "a", password: "***", 2: "***" });
-  expect(shown("([user, password], { a: token }, [to]) => 1")).toEqual({ 0: "***", 1: "***", 2: "c" });
-  expect(shown("(user, ...[to, password]) => 1")).toEqual({ user: "a", 1: "***" });
-  const secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "dbPassword", "Authorization"];
-  secret.push("SSHKey", "JWTSecret", "KEYs", "passphrase", "db_pwd", "credentials", "Cookie");
-  const names = [...secret, "keyword", "monkey", "secretary", "tokenizer"];
-  const masked = Object.fromEntries(names.map((name) => [name, secret.includes(name) ? "***" : 1]));
-  expect(shownValue(Object.fromEntries(names.map((name) => [name, 1])))).toEqual(masked);
-});
-
-test.each([
-  [[["x-api-key", "s"], ["Accept", "json"]], [["x-api-key", "***"], ["Accept", "json"]]],
-  [["login", "--password", "s", "ada"], ["login", "--password", "***", "ada"]],
-  [{ name: "API_TOKEN", value: "s" }, { name: "API_TOKEN", value: "***" }],
-  [["Reset your password", "Hello"], ["Reset your password", "Hello"]],
-])("a value that follows the name of a secret is masked: %j", (value, expected) => {
-  expect(shownValue(value)).toEqual(expected);
-});
-
-test("the closures of one function have their source parsed once", () => {
-  const parse = vi.spyOn(String.prototype, "matchAll");
-  const shown = [1, 2, 3].map((fee) => shownArguments((cents: number, tax: number) => cents + tax + fee, [fee]));
-  const count = parse.mock.calls.length;
-  parse.mockRestore();
-  expect([shown, count]).toEqual([[{ cents: 1 }, { cents: 2 }, { cents: 3 }], 1]);
-});
-
-test("other objects appear as their type, and large arguments leave room for the others", () => {
-  class Secret {
-    text = "hunter2";
-  }
-  const values = [new Secret(), new Uint8Array(1), new Date(0), 2n ** 63n, 10n ** 5000n];
-  const expected = ["<Secret>", "<Uint8Array>", "1970-01-01T00:00:00.000Z", 2n ** 63n, "<bigint>"];
-  expect(shownValue(values)).toEqual(expected);
-  const rows = Array(1000).fill(Array(1000).fill({ text: "x" }));
-  for (const large of ["x".repeat(1e7), `x${"🐝".repeat(1e6)}`, Array(1e6).fill(1e15), rows]) {
-    const shown = shownArguments((first: unknown, last: number) => [first, last], [large, 7]);
-    expect([Buffer.byteLength(JSON.stringify(shown)) <= BYTES_MAX, Object(shown).last]).toEqual([true, 7]);
-  }
+  const [entry] = await run.journal();
+  expect([entry?.digest, entry?.arguments]).toEqual([digestOf(fingerprintOf(["typo"]), 0), undefined]);
 });

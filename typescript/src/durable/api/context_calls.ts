@@ -206,11 +206,7 @@ export class ContextCalls {
    * A replay compares a step's name and its `args`, but not the values that `run` captures. Adding `args` to a recorded
    * step is a change, and so is a new field of an object in them. The step gets copies of plain arrays and objects.
    *
-   * The journal shows up to 1 KiB of `args`, and an instance of a class as its type. It masks a parameter or key whose
-   * name has the word `key`, `token`, `secret`, `password`, `passphrase`, `pwd`, `credential`, `cookie` or
-   * `authorization`, and the value after such a word in an array. It also masks a destructured parameter with such a
-   * word, and arguments whose names are unknown, as with `...args` or `bind`. A secret is stored if a minifier has
-   * renamed its parameter.
+   * The journal stores only a digest of `args`.
    */
   step<Args extends unknown[], Value>(
     name: string,

@@ -13,7 +13,6 @@ import { RUN } from "../machine/calls.js";
 import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
 import { stepOutcome } from "../results/values.js";
 import { keepsTrying, stepRetry } from "../rules.js";
-import { shownArguments } from "./shown_arguments.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends RetryOptions {
@@ -50,33 +49,29 @@ function copyPlain<Value>(value: Value): Value {
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyPlain(part)])) as Value;
 }
 
-function withArguments(run: StepFunction, args: unknown): { run(): unknown; fingerprint: string; kept?: unknown[] } {
+function withArguments(run: StepFunction, args: unknown): { run(): unknown; fingerprint: string } {
   if (args === undefined) return { run: run as () => unknown, fingerprint: STEP_FINGERPRINT };
   if (!Array.isArray(args)) throw invalid("args", "must be an array", "write { args: [value] }");
   for (const [index, arg] of args.entries()) if (!(arg instanceof Uint8Array)) stringify(arg, `args[${index}]`);
   const kept = copyPlain(args);
-  return { run: () => Reflect.apply(run, undefined, copyPlain(kept)), fingerprint: fingerprintOf(args), kept };
+  return { run: () => Reflect.apply(run, undefined, copyPlain(kept)), fingerprint: fingerprintOf(args) };
 }
 
-/**
- * Checks and copies the arguments of a step now. Returns a function that makes the call. `inner` is the program's
- * function, if `code` wraps it.
- */
-export function prepareStep(replayer: Replayer, name: string, code: StepFunction, how: GivenStepOptions, inner = code) {
+/** Checks and copies the arguments of a step now. Returns a function that makes the call. */
+export function prepareStep(replayer: Replayer, name: string, code: StepFunction, how: GivenStepOptions) {
   const { link } = replayer;
   const [own, { timeout, raises: listed, args }] = splitRetry(how);
   encodeJson(own, "retry"); // throws here, and not when a try has failed
   const raises = listed === undefined ? undefined : classesByName(listed);
   const timeoutMs = milliseconds(timeout, "timeout") ?? 0;
-  const { run, fingerprint, kept } = withArguments(code, args);
-  const shown = () => shownArguments(inner, kept);
+  const { run, fingerprint } = withArguments(code, args);
   return (): Promise<unknown> => {
     const { branches } = link.activity.scope;
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
     const isSingle = retry.max_attempts === 1;
-    const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle, arguments: shown });
+    const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle });
     const mayGoOn = () => !isPersistent && keepsTrying(link, own) && !replayer.doomed().includes(call);
     replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable, keepsTrying: mayGoOn });
     return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);

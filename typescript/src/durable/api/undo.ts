@@ -12,7 +12,6 @@ import { checkName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { Branch, type Call, Group, reaches } from "../machine/calls.js";
 import { stepOutcome, withdrawal } from "../results/values.js";
-import { shownArguments } from "./shown_arguments.js";
 import { type GivenStepOptions, prepareStep, type StepFunction } from "./step_calls.js";
 
 const USAGE = "write ctx.undo(name, () => refund(), async () => { ... })";
@@ -51,7 +50,6 @@ class Block {
   constructor(
     readonly name: string,
     readonly outer: Scope,
-    readonly undo: object,
     readonly args: readonly unknown[] | undefined,
   ) {}
 
@@ -89,7 +87,7 @@ export class Undos {
     const outer = replayer.scopeFor("ctx.undo");
     checkName(name);
     if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
-    const block = new Block(name, outer, undo, how.args);
+    const block = new Block(name, outer, how.args);
     if (typeof undo === "function") return this.#run(block, code, this.#prepare(name, undo, how));
     if (typeof undo?.calls !== "function") throw invalid("undo", "must be a function, or { calls }", USAGE);
     const [option] = Object.keys(how);
@@ -118,7 +116,7 @@ export class Undos {
   }
 
   #prepare(name: string, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
-    const prepare = () => prepareStep(this.replayer, name, withoutValue(undo), how, undo);
+    const prepare = () => prepareStep(this.replayer, name, withoutValue(undo), how);
     prepare(); // checks the options
     const fingerprint = fingerprintOf(how.args);
     return () => {
@@ -140,7 +138,7 @@ export class Undos {
     this.#open.set(block.branch, block);
     const { name, args = [] } = block;
     const { hasDigests } = link.policy;
-    const recorded = hasDigests && machine.enterBlock(name, fingerprintOf(args), shownArguments(block.undo, args));
+    const recorded = hasDigests && machine.enterBlock(name, fingerprintOf(args));
     try {
       const value = await block.run(code);
       await this.#join(block);

@@ -42,8 +42,6 @@ export interface CallSpec {
   readonly body?: RecordBody;
   /** Identifies the arguments. Without it, the call is matched by its count. */
   readonly fingerprint?: string;
-  /** For a step: makes a short JSON form of its arguments, for people to read, unless they stay off the node. */
-  readonly arguments?: () => unknown;
   /** The child whose id this step reads, or that it signals. */
   readonly child?: Call;
   /** The child outlives the task. */

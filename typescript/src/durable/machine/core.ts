@@ -8,15 +8,7 @@ import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, needsNews, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Closing } from "./closing.js";
-import {
-  type Finding,
-  type FindingKind,
-  findingOf,
-  isRemark,
-  misuse,
-  publicMessage,
-  YIELD_TO_CANCEL,
-} from "./findings.js";
+import { type Finding, type FindingKind, findingOf, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
 import { HeldEnd } from "./held_end.js";
 import type { Page } from "./journal_copy.js";
@@ -127,8 +119,8 @@ export class Machine extends MachineState {
   }
 
   /** Notes that the function has entered an undo block. Pass the result to {@link leaveBlock}. */
-  enterBlock(name: string, fingerprint: string, shown: unknown): EqualBlocks {
-    return this.#blocks.enter(name, fingerprint, shown);
+  enterBlock(name: string, fingerprint: string): EqualBlocks {
+    return this.#blocks.enter(name, fingerprint);
   }
 
   /** Notes that an undo block has ended, with its undo if that was due. */
@@ -330,9 +322,7 @@ export class Machine extends MachineState {
     if (!finding.isBug && count >= WARNINGS_MAX) return;
     this.#warnings.set(finding.kind, count + 1);
     this.actions.push(isRemark(finding) ? { type: "warn", message: finding.message } : { type: "found", finding });
-    if (!finding.isBug) return;
-    if (finding.arguments) this.actions.push({ type: "warn", message: finding.message });
-    this.end({ parked: finalFailure(publicMessage(finding)) });
+    if (finding.isBug) this.end({ parked: finalFailure(finding.message) });
   }
 
   /**

@@ -1,6 +1,4 @@
 // What an attempt finds wrong with its function.
-import { stringify } from "../../base/json.js";
-import type { Entry } from "../entries.js";
 
 /** The kinds that end the attempt. The others are warnings. */
 const BUGS = [
@@ -40,13 +38,6 @@ export interface Finding {
   readonly kind: FindingKind;
   readonly message: string;
   readonly isBug: boolean;
-  /** The part of the message that shows arguments. It must have no more readers than the task's payload. */
-  readonly arguments?: string;
-}
-
-/** The message for the task's status, which events, webhooks and error groups repeat. */
-export function publicMessage({ message, arguments: shown }: Finding): string {
-  return shown ? message.replace(shown, " (the task's log and a rehearsal show the arguments)") : message;
 }
 
 export function isBugKind(kind: FindingKind): boolean {
@@ -60,13 +51,6 @@ export function findingOf(kind: FindingKind, message: string): Finding {
 /** The bug of a function that does what no replay could repeat. */
 export function misuse(message: string): Finding {
   return findingOf("usage", message);
-}
-
-/** Shows an entry's stored arguments and the new ones, for a message. Either may be missing. */
-export function difference(entry: Entry, shown: unknown): string {
-  const [before, now] = [entry.arguments, shown].map((side) => (side ? stringify(side, "arguments") : ""));
-  if (before === now) return now ? ` (they differ in a part that is masked or left out of ${now})` : "";
-  return ` (${[before && `recorded: ${before}`, now && `now: ${now}`].filter(Boolean).join("; ")})`;
 }
 
 /** Whether a finding only goes to the task's log. */

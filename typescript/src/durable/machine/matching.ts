@@ -2,7 +2,7 @@
 import { digestOf } from "../digests.js";
 import { type Entry, Key } from "../entries.js";
 import type { Call, CallSpec } from "./calls.js";
-import { difference, type Finding, type FindingKind, findingOf } from "./findings.js";
+import { type Finding, type FindingKind, findingOf } from "./findings.js";
 import type { Policy } from "./policy.js";
 
 export const ADVICE =
@@ -227,11 +227,7 @@ function mismatchOf(call: Call, recorded: Entry, policy: Policy): Finding {
   const entry = describe(call, recorded.key.count);
   let advice = policy.acceptsChangedArguments ? ADVICE : `${ADVICE}; ${ACCEPT_ADVICE}`;
   if (call.key.kind === "step" && !recorded.number) advice = `${ADVICE}; ${OPEN_ADVICE}`;
-  const change = difference(recorded, call.spec.arguments?.());
-  if (!call.spec.isAnswer) {
-    const message = `${entry} was recorded with other arguments${change}; ${advice}`;
-    return { ...changedArguments(policy, message), arguments: change };
-  }
+  if (!call.spec.isAnswer) return changedArguments(policy, `${entry} was recorded with other arguments; ${advice}`);
   const [now, before] = call.spec.fingerprint === "rejection" ? ["rejects", "accepted"] : ["accepts", "rejected"];
   const problem = `the code now ${now} a request that it had ${before}, at ${entry}`;
   return changedArguments(policy, `${problem}; ${ANSWER_ADVICE}`);

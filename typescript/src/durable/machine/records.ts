@@ -55,11 +55,6 @@ export class Records {
   /** Completes and sends a record. The answer to a quiet one lists no other entries. Returns the id of its Send. */
   send(record: Api.JournalRecord, call: Call | undefined, wantsQuiet: boolean, { hasNote = true } = {}): number {
     const id = ++this.#lastId;
-    if (call?.spec.arguments) {
-      // An entry keeps its arguments until a try has other ones.
-      const digest = this.journal.open.get(call.key.id)?.digest;
-      if (!this.journal.has(call.key) || (digest && digest !== call.digest)) record.arguments = call.spec.arguments();
-    }
     if (wantsQuiet || this.#newsId) {
       record.is_quiet = true;
     } else {

@@ -1,8 +1,8 @@
 // Keeps the open undo blocks in the journal, so that changed code cannot lose an undo that the run still owes.
 import type * as Api from "../../generated/api.js";
 import { digestOf } from "../digests.js";
-import { cutName, type Entry } from "../entries.js";
-import { difference, type Finding, findingOf } from "./findings.js";
+import { cutName } from "../entries.js";
+import { type Finding, findingOf } from "./findings.js";
 import type { JournalCopy } from "./journal_copy.js";
 import { ADVICE } from "./matching.js";
 
@@ -20,9 +20,6 @@ export interface EqualBlocks {
   recorded: number;
   /** How many of the recorded ones the code must still have. */
   owed: number;
-  /** The memo of an earlier attempt. */
-  memo?: Entry;
-  arguments?: unknown;
 }
 
 /**
@@ -50,17 +47,16 @@ export class UndoBlocks {
       if (memo.is_copied) continue; // a rerun may begin before the block, with other code
       const value = memo.value as { open: number; gaps?: number };
       const open = memo.number - (index + 1) <= (value.gaps ?? 0) ? value.open : 0;
-      const blocks = Object.assign(this.#touch(memo.key.name, memo.digest ?? ""), { memo, recorded: open, owed: open });
+      const blocks = Object.assign(this.#touch(memo.key.name, memo.digest ?? ""), { recorded: open, owed: open });
       if (open === 0) this.#settle(blocks);
     }
     this.#owed = areCompared ? [...this.#unsent] : [];
   }
 
-  /** Notes that the function has entered a block. `shown`: its arguments, for people to read. */
-  enter(name: string, fingerprint: string, shown: unknown): EqualBlocks {
+  /** Notes that the function has entered a block. */
+  enter(name: string, fingerprint: string): EqualBlocks {
     const blocks = this.#touch(cutName(PREFIX + name), digestOf(fingerprint, 0));
     blocks.open++;
-    blocks.arguments = shown;
     return blocks;
   }
 
@@ -86,14 +82,12 @@ export class UndoBlocks {
     this.#owed = [];
     if (!missing) return undefined;
     const undo = `ctx.undo(${missing.name.slice(PREFIX.length)})`;
-    const other = [...this.#unsent].find(({ name, recorded }) => name === missing.name && !recorded);
-    if (!other) {
+    const hasOther = [...this.#unsent].some(({ name, recorded }) => name === missing.name && !recorded);
+    if (!hasOther) {
       const problem = `the run is inside ${undo}, but this code lacks or has left it`;
       return findingOf("unasked", `the code has changed: ${problem}; ${BLOCK_ADVICE}`);
     }
-    const change = difference(missing.memo as Entry, other.arguments);
-    const message = `${undo} was entered with other arguments${change}; ${ADVICE}; otherwise ${BLOCK_ADVICE}`;
-    return { ...findingOf("unasked", message), arguments: change };
+    return findingOf("unasked", `${undo} was entered with other arguments; ${ADVICE}; otherwise ${BLOCK_ADVICE}`);
   }
 
   get hasUnsent(): boolean {
@@ -110,8 +104,7 @@ export class UndoBlocks {
       const count = (this.#ordinals.get(name) ?? 0) + 1;
       this.#ordinals.set(name, count);
       const step = { outcome: "completed" as const, value: { open, gaps: this.#gaps || undefined } };
-      const shown = open > 0 ? blocks.arguments : undefined;
-      yield { key: { kind: "step", name, count }, step, digest, is_marker: true, is_memo: true, arguments: shown };
+      yield { key: { kind: "step", name, count }, step, digest, is_marker: true, is_memo: true };
     }
   }
 

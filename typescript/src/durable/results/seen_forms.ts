@@ -3,8 +3,12 @@
 import { isDate, isMap, isSet } from "node:util/types";
 import { HiveError } from "../../base/errors.js";
 import { isPlain, isRecord, stringify } from "../../base/json.js";
-import { isSecret } from "../api/shown_arguments.js";
 import { fingerprintOf } from "../digests.js";
+
+const NAME_CHARACTERS_MAX = 1024;
+const SECRET =
+  /((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|passphrase|pwd|credential|cookie|authorization)s?(?![a-z])/;
+const WORD_START = /(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g;
 
 /**
  * How a schema's output differs from the value that was sent; null if it does not. An instance of a class cannot be
@@ -54,6 +58,10 @@ export function formOf(value: unknown, sent: unknown): Form {
   if (typeof value === "number") return { number: Object.is(value, -0) ? "-0" : String(value) };
   if (typeof value === "bigint") return { bigint: String(value) };
   return Object(value) === value || typeof value === "symbol" ? { digest: contentDigest(value) } : { value };
+}
+
+function isSecret(name: string): boolean {
+  return SECRET.test(name.slice(0, NAME_CHARACTERS_MAX).replace(WORD_START, "_").toLowerCase());
 }
 
 /** The instances of classes in an output, and its default texts under a secret's name, by their paths. */
