@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Api, Client, TaskCanceledError, TaskError, TaskFailedError } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
+import { REQUEST_CHANNEL } from "../src/http/lean.js";
 import { newPlan, task } from "./declared.js";
 import { longTest, test } from "./run_length.js";
 import { collect, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
@@ -15,8 +16,8 @@ const square = task("square", (number: number) => {
 
 test("concurrent creates share requests and keep their order, and lists follow their pages", async () => {
   const requests = vi.fn();
-  subscribe("http.client.request.start", requests);
-  onTestFinished(() => void unsubscribe("http.client.request.start", requests));
+  subscribe(REQUEST_CHANNEL, requests);
+  onTestFinished(() => void unsubscribe(REQUEST_CHANNEL, requests));
   const handles = await Promise.all(Array.from({ length: 1001 }, (_, index) => client.submit("many", index)));
   expect(requests).toHaveBeenCalledTimes(2);
   const listed = await collect(client.listTasks({ type: "many" }));
@@ -94,13 +95,14 @@ test.each(["", "127.0.0.1:7119", "http://127.0.0.1:7119/api/v1"])("the URL '%s' 
 longTest("concurrent waits share requests, and an unknown id fails only its own", async () => {
   const handles = await Promise.all(Array.from({ length: 1001 }, (_, index) => square.submit(index)));
   await work([square]);
-  const requests = vi.spyOn(globalThis, "fetch");
+  const requests = vi.spyOn(Client.connectionOf(client), "bytes"); // the worker has a connection of its own
   onTestFinished(() => requests.mockRestore());
   const unknown = ["task-zzzzzzzzzzzzz", "task-0008000zzzzzz"].map((id) =>
     client.waitForTask(id).catch(({ code }) => code),
   );
   expect(await Promise.all(handles.map((handle) => handle.result()))).toEqual(handles.map((_, index) => index ** 2));
   expect(await Promise.all(unknown)).toEqual(["invalid_argument", "not_found"]);
+  expect(requests).toHaveBeenCalled();
   expect(requests.mock.calls.length).toBeLessThan(333);
   expect(await client.getTask("task-0008000zzzzzz")).toBeUndefined();
 });

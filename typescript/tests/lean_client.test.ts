@@ -3,7 +3,6 @@ import { execFile, execFileSync, spawn } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
-import http from "node:http";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
@@ -14,6 +13,7 @@ import { Activity } from "../src/durable/drivers/places.js";
 import { Connection } from "../src/http/connection.js";
 import { leanSender, REQUEST_CHANNEL } from "../src/http/lean.js";
 import { ResponseParser } from "../src/http/response_parser.js";
+import { nodeSender } from "../src/http/send.js";
 import { readSettings } from "../src/http/settings.js";
 import { childEnv, freePorts, newApp, ownCluster, ownNode, pathOf, sharedNode, temporaryFolder } from "./scene.js";
 
@@ -174,9 +174,9 @@ describe("a connection", () => {
     expect(work()).toEqual([]);
   });
 
-  test("names itself, because some firewalls reject other requests", async () => {
+  test.each([leanSender, nodeSender])("names itself, as some firewalls demand (%#)", async (make) => {
     const { connection, requests } = await serve((socket) => socket.write(ONE));
-    await connection.json("GET", "/");
+    await new Connection(connection.settings, logger, make()).json("GET", "/");
     expect(requests[0]).toContain("\r\nuser-agent: hive-orchestration (TypeScript)\r\n");
   });
 
@@ -189,9 +189,9 @@ describe("a connection", () => {
 });
 
 describe("an app", () => {
-  async function roundTrip() {
+  async function roundTrip(options = {}) {
     const counts = countRequests();
-    const app = newApp();
+    const app = newApp(options);
     const trace = app.task("trace", (_, ctx) => ctx.traceParent?.split("-")[1]);
     await app.start();
     const id = "0af7651916cd43dd8448eb211c80319c";
@@ -203,32 +203,19 @@ describe("an app", () => {
     expect(await roundTrip()).toEqual(["lean"]);
   });
 
-  test("does not use it beside a proxy, or the program's own fetch", async () => {
-    onTestFinished(() => void vi.unstubAllGlobals().unstubAllEnvs());
-    const { fetch } = globalThis;
-    vi.stubGlobal("fetch", (url: string, options: RequestInit) => fetch(url, options));
-    expect(await roundTrip()).toEqual(["http", "fetch"]);
-    vi.unstubAllGlobals().stubEnv("NODE_USE_ENV_PROXY", "1").stubEnv("HTTPS_PROXY", server.url);
-    expect(await roundTrip()).not.toContain("lean");
-  });
-
-  test("gives a task the trace context from a tracer that wraps node:http", async () => {
-    const id = "4bf92f3577b34da6a3ce929d0e0e4736";
-    const app = newApp();
-    const trace = app.task("trace", (_, ctx) => ctx.traceParent?.split("-")[1]);
-    await app.start();
-    const { request } = http;
-    onTestFinished(() => void vi.restoreAllMocks());
-    vi.spyOn(http, "request").mockImplementation(((options: http.RequestOptions) =>
-      request(options).setHeader("traceparent", `00-${id}-00f067aa0ba902b7-01`)) as typeof request);
-    expect(await trace.run()).toBe(id);
-  });
-
-  test("does not use it while a tracer listens for new requests", async () => {
+  test("uses it even if the program has replaced fetch, or a tracer listens for requests", async () => {
     const listener = () => {};
     subscribe("http.client.request.created", listener);
     onTestFinished(() => void unsubscribe("http.client.request.created", listener));
-    expect(await roundTrip()).toEqual(["http", "fetch"]);
+    vi.stubGlobal("fetch", listener);
+    onTestFinished(() => void vi.unstubAllGlobals());
+    expect(await roundTrip()).toEqual(["lean"]);
+  });
+
+  test("uses node:http beside a proxy", async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("NODE_USE_ENV_PROXY", "1").stubEnv("https_proxy", server.url).stubEnv("no_proxy", "127.0.0.1");
+    expect(await roundTrip({ url: server.url })).toEqual(["http"]);
   });
 
   test("ends its process while connections are idle, but not during a wait", async () => {

@@ -6,9 +6,10 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { Client } from "hive-orchestration";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { Connection } from "../src/http/connection.js";
-import { nodeSender, sendWithFetch } from "../src/http/send.js";
+import { leanSender } from "../src/http/lean.js";
+import { nodeSender } from "../src/http/send.js";
 import { readSettings } from "../src/http/settings.js";
 import { task, workflow } from "./declared.js";
 import { gate, sharedNode, work } from "./scene.js";
@@ -38,7 +39,7 @@ async function behindProxy(refuse: (request: string) => object | undefined): Pro
 }
 
 test.each([
-  ["fetch", sendWithFetch],
+  ["the lean client", leanSender()],
   ["node:http", nodeSender()],
 ])("with %s, a change that cannot be repeated avoids a connection that has just been closed", async (_, send) => {
   let requests = 0;
@@ -49,18 +50,6 @@ test.each([
     if (number % 2) await new Promise(setImmediate);
     http.closeAllConnections();
   }
-});
-
-test.each(["before", "during"])("an abort %s a read ends it, even if fetch has lost the signal", async (when) => {
-  const { fetch } = globalThis;
-  const spy = vi.spyOn(globalThis, "fetch").mockImplementation((url) => fetch(url));
-  onTestFinished(() => spy.mockRestore());
-  const { url } = await serve((_request, response) => response.write("{"));
-  const abort = new AbortController();
-  const response = await sendWithFetch(url, { method: "GET", headers: {}, body: undefined, signal: abort.signal });
-  if (when === "before") abort.abort(new Error("too late"));
-  const body = response.bytes(() => setImmediate(() => abort.abort(new Error("too late"))));
-  await expect(body).rejects.toThrow("too late");
 });
 
 test("a pooled connection ends after 15 idle seconds, before a firewall forgets it", async () => {
@@ -87,7 +76,7 @@ test("an eager sender reads bodies of any size over one connection", async () =>
 });
 
 test.each([
-  ["fetch", sendWithFetch],
+  ["the lean client", leanSender()],
   ["node:http", nodeSender()],
   ["an eager sender", nodeSender({}, { isEager: true })],
 ])("with %s, an abort ends an incomplete response and closes its connection", async (_, send) => {

@@ -7,20 +7,12 @@ import { pipeline } from "node:stream";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { Client } from "hive-orchestration";
-import { afterEach, expect, onTestFinished, type TestContext, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { childEnv, collect, freePorts, newApp, pathOf, sharedNode } from "./scene.js";
 
 const { client, server } = await sharedNode();
 const logger = { warn() {} };
 const { bun, deno } = process.versions;
-const readsProxyVariables = Boolean(bun || deno) || process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
-const NO_PROXIES = "this Node.js ignores HTTP_PROXY; scripts/dev/suites/test-runtimes runs the test";
-
-function requireProxies({ skip }: TestContext): void {
-  if (readsProxyVariables) return;
-  console.log(`Skipped: ${NO_PROXIES}`); // for the summary, because Vitest's JUnit report omits the reason
-  skip(NO_PROXIES);
-}
 
 async function forward(request: IncomingMessage, url: URL, response: ServerResponse): Promise<void> {
   const headers = { accept: request.headers.accept ?? "*/*" };
@@ -57,56 +49,50 @@ async function startProxy(intercept?: (url: URL, response: ServerResponse) => bo
 
 async function roundTrip(nodeUrl: string, proxyUrl: string, exempt = ""): Promise<string> {
   const env = childEnv({ HIVE_URL: nodeUrl, HTTP_PROXY: proxyUrl, NO_PROXY: exempt });
-  const options = deno ? ["run", "--allow-all"] : !bun && readsProxyVariables ? ["--use-env-proxy"] : [];
+  const options = deno ? ["run", "--allow-all"] : bun ? [] : ["--use-env-proxy"];
   const words = [...options, pathOf("programs/round_trip.js")];
   return (await promisify(execFile)(process.execPath, words, { env, timeout: 50_000, killSignal: "SIGKILL" })).stdout;
 }
 
-test("an app's client and worker both leave out the proxy for a node in NO_PROXY", async (context) => {
-  requireProxies(context);
+test("an app's client and worker both leave out the proxy for a node in NO_PROXY", async () => {
   const proxy = await startProxy();
   expect(await roundTrip(server.url, proxy.url, "127.0.0.1")).toBe("task.completed hello Ada\n");
   expect(proxy.seen).toEqual([]);
 });
 
-test("an app's client and worker both use the proxy", async (context) => {
-  requireProxies(context);
+test("an app's client and worker both use the proxy", async () => {
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
   expect(await roundTrip(`http://127.0.0.1:${closed}`, proxy.url)).toBe("task.completed hello Ada\n");
 });
 
-/** Sets the proxy variables, and replaces fetch with one that notes each path. */
-function stubProxy(): string[] {
-  const paths: string[] = [];
-  vi.stubEnv("NODE_USE_ENV_PROXY", "1");
-  vi.stubEnv("HTTPS_PROXY", server.url); // no request of these tests uses HTTPS
-  const { fetch } = globalThis;
-  vi.stubGlobal("fetch", (url: string, options: RequestInit) => {
-    paths.push(new URL(url).pathname);
-    return fetch(url, options);
-  });
-  onTestFinished(() => void vi.unstubAllGlobals().unstubAllEnvs());
-  return paths;
+/** Sets these proxy variables, and no others, until the end of the test. */
+function setProxy(variables: Record<string, string>): void {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) vi.stubEnv(name, undefined);
+  for (const [name, value] of Object.entries({ NODE_USE_ENV_PROXY: "1", ...variables })) vi.stubEnv(name, value);
 }
 
-test("a plain client submits directly and reads with fetch, even if an app shares it", async () => {
-  const paths = stubProxy();
-  const app = newApp();
-  app.client = client;
-  await app.client.submit("mail");
-  expect(paths.splice(0)).toHaveLength(1);
-  expect(app.client).toBe(app.client);
-  const handle = await client.submit("mail");
-  await handle.get();
-  expect(paths).toEqual([`/api/v1/tasks/${handle.id}`]);
+test("a plain client submits and reads through the proxy", async () => {
+  const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
+  setProxy({ http_proxy: proxy.url });
+  const handle = await new Client({ url: `http://127.0.0.1:${closed}`, token: "", logger }).submit("mail");
+  expect((await handle.get()).spec.type).toBe("mail");
 });
 
-test("a failed direct request says how to use the proxy, and is not sent there", async () => {
-  const url = `http://127.0.0.1:${await freePorts(1)}`;
-  const paths = stubProxy();
-  const submit = new Client({ url, token: "", logger, timeout: 100 }).submit("mail");
-  await expect(submit).rejects.toThrow("tried directly; to use the proxy, use an app's client");
-  expect(paths).toEqual([]);
+test.each(["HTTPS_PROXY", bun || deno ? "ALL_PROXY" : "HTTP_PROXY"])("HTTPS is tunneled through %s", async (name) => {
+  const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
+  setProxy({ [name]: proxy.url });
+  const proxied = new Client({ url: `https://127.0.0.1:${closed}`, token: "", logger });
+  await expect(proxied.request("POST", "/events")).rejects.toThrow(); // the node speaks no TLS
+  expect(proxy.seen).toContain("CONNECT");
+});
+
+test("a client with tls options connects directly, and says so if that fails", async () => {
+  const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
+  setProxy({ HTTPS_PROXY: proxy.url });
+  const options = { url: `https://127.0.0.1:${closed}`, tls: { serverName: "node" }, token: "", logger, timeout: 100 };
+  await expect(new Client(options).submit("mail")).rejects.toThrow("tried directly, as tls options bypass");
+  expect(proxy.seen).toEqual([]);
 });
 
 test("an answer that is not JSON names the URL", async () => {

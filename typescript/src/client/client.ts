@@ -22,9 +22,8 @@ import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { Connection, inPath, pause, type Query, REQUEST_OPTIONS, type RequestOptions } from "../http/connection.js";
-import { hasProxy, sendWithFetch } from "../http/send.js";
-import { senderFor, usesLeanClient } from "../http/senders.js";
-import { CLIENT_OPTIONS, type ClientOptions, consoleLogger, readSettings, type Settings } from "../http/settings.js";
+import { senderFor } from "../http/senders.js";
+import { CLIENT_OPTIONS, type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
   ARRAY_OPTIONS,
@@ -42,7 +41,7 @@ import { APP, type AppSender, refOf, type Target, type TaskRef } from "../base/t
 import { encodeJson, roundTrip, validate } from "../base/values.js";
 import { Creator } from "./creator.js";
 import { EVENT_OPTIONS, type EventOptions, followEvents, type HiveEvent } from "./events.js";
-import { CONNECTION, ENDED, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
+import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
 import { KeyedHandle, type KeyedOptions } from "./keyed.js";
 import { documentOf, type PlanLike, splitDefinition } from "./plan.js";
 import * as specs from "./specs.js";
@@ -132,22 +131,6 @@ function documentWith(plan: PlanLike, choices: object): Api.PlanDocument {
   return { ...documentOf(plan), ...Object.fromEntries(given) };
 }
 
-/** The key of settings that are already checked, among a client's options. */
-const SETTINGS = Symbol("settings");
-
-/** How a client submits, sends messages and waits. */
-interface Transport {
-  /** Avoids fetch, which would add about a sixth to the time until a task starts. */
-  readonly direct: Connection;
-  /** By submit timeout, because the creates of a batch share theirs. */
-  readonly creators: Map<number | undefined, Creator>;
-  readonly waiter: Waiter;
-}
-
-function endedTask({ waiter }: Transport, taskId: string, options?: WaitOptions): Promise<Api.Task> {
-  return guarded({ connection: waiter.connection, taskId }, options ?? {}, () => waiter.ended(taskId, options));
-}
-
 /**
  * Calls the nodes of one cluster. It retries a call on all of them when that is safe, and needs no closing. Create one
  * and share it, because it sends concurrent submits in batches.
@@ -156,8 +139,9 @@ export class Client {
   /** Uploads and downloads files and folders. */
   readonly files: Files;
   readonly #connection: Connection;
-  readonly #usual: Transport;
-  #lean: Transport | undefined;
+  /** By submit timeout, because the creates of a batch share theirs. */
+  readonly #creators = new Map<number | undefined, Creator>();
+  readonly #waiter: Waiter;
 
   /**
    * Takes missing options from the environment, and opens no connection. Throws `invalid_argument` for an unknown
@@ -166,14 +150,13 @@ export class Client {
   constructor(options: ClientOptions = {}) {
     const logger = options.logger ?? consoleLogger;
     checkArguments("new Client", arguments, takes(CLIENT_OPTIONS));
-    const settings = (options as { [SETTINGS]?: Settings })[SETTINGS] ?? readSettings(options);
+    const settings = readSettings(options);
     const renewFiles = (body: string, connection: Connection) => {
       const due = dueIn(body, connection);
       return due.length > 0 ? Files.renew(this.files, due) : undefined;
     };
-    const direct = new Connection(settings, logger, senderFor(settings), renewFiles);
-    this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch, renewFiles);
-    this.#usual = { direct, creators: new Map(), waiter: new Waiter(this.#connection) };
+    this.#connection = new Connection(settings, logger, senderFor(settings), renewFiles);
+    this.#waiter = new Waiter(this.#connection);
     this.files = new Files(this.#connection);
   }
 
@@ -182,34 +165,9 @@ export class Client {
     return client.#connection;
   }
 
-  /**
-   * For requests, published state and streams, where fetch would add to the latency.
-   *
-   * @hidden
-   */
-  [CONNECTION](app?: AppSender): Connection {
-    return this.#transportOf(app).direct;
-  }
-
-  /**
-   * Like `waitForTask`, for a task of this app.
-   *
-   * @hidden
-   */
-  [ENDED](app: AppSender | undefined, taskId: string, options?: WaitOptions): Promise<Api.Task> {
-    const transport = this.#transportOf(app);
-    return transport === this.#usual ? this.waitForTask(taskId, options) : endedTask(transport, taskId, options);
-  }
-
-  /** Apps and plain code may share a client. */
-  #transportOf(app: AppSender | undefined): Transport {
-    if (!app || !usesLeanClient()) return this.#usual;
-    if (!this.#lean) {
-      const { settings, logger, prepare } = this.#connection;
-      const direct = new Connection(settings, logger, senderFor({ ...settings, isLean: true }), prepare);
-      this.#lean = { direct, creators: new Map(), waiter: new Waiter(direct) };
-    }
-    return this.#lean;
+  /** @hidden */
+  [CONNECTION](): Connection {
+    return this.#connection;
   }
 
   /** Calls any route below `/api/v1`, and logs the response's warnings. The type `Api` has the bodies. */
@@ -312,7 +270,7 @@ export class Client {
 
   /** A task with its result, once it has ended. Concurrent waits share requests. */
   waitForTask(taskId: string, options?: WaitOptions): Promise<Api.Task> {
-    return endedTask(this.#usual, taskId, options);
+    return guarded({ connection: this.#connection, taskId }, options ?? {}, () => this.#waiter.ended(taskId, options));
   }
 
   /**
@@ -621,10 +579,9 @@ export class Client {
 
   async #create<Result>({ app, config }: TaskRef, spec: Api.TaskSpec): Promise<Handle<Result>> {
     const timeoutMs = app?.submitTimeoutMs();
-    const { direct, creators } = this.#transportOf(app);
-    const creator = creators.get(timeoutMs) ?? new Creator(direct, timeoutMs);
-    creators.set(timeoutMs, creator);
-    const held = confirmAllHeldEnds(timeoutMs ?? direct.settings.timeoutMs);
+    const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#connection, timeoutMs);
+    this.#creators.set(timeoutMs, creator);
+    const held = confirmAllHeldEnds(timeoutMs ?? this.#connection.settings.timeoutMs);
     if (held) await held;
     const created = await creator.create(spec);
     if (app && created.holder_type) {
@@ -731,19 +688,6 @@ export function getClient(): Client {
   checkArguments("getClient", arguments, takes());
   defaultClient ??= new Client();
   return defaultClient;
-}
-
-const proxyClients = new WeakMap<Client, Client>();
-
-/** The client, or behind a proxy a copy whose requests all follow it. Other users of the client keep their routes. */
-export function followingProxy(client: Client): Client {
-  if (!hasProxy()) return client;
-  const { settings, logger } = Client.connectionOf(client);
-  if (settings.tls || settings.followsProxy) return client;
-  const options = { logger, [SETTINGS]: { ...settings, followsProxy: true } };
-  const copy = proxyClients.get(client) ?? new Client(options);
-  proxyClients.set(client, copy);
-  return copy;
 }
 
 /** The client of a task function's app, or else the default one. */

@@ -5,7 +5,7 @@ import { HiveError, hasCode, invalid, TaskCanceledError, TaskFailedError } from 
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type RequestOptions } from "../http/connection.js";
 import { newKey } from "../base/options.js";
-import type { AppRules, AppSender } from "../base/target.js";
+import type { AppRules } from "../base/target.js";
 import { decode, encodeJson, type Schema, validate } from "../base/values.js";
 import type { Address } from "./address.js";
 import type { StepRef } from "./plan.js";
@@ -19,12 +19,10 @@ const ASKED_WAIT_MS_MAX = 1000; // the node's limit
 
 /** Names a method that only handles call. */
 export const CONNECTION = Symbol("hive.connection");
-export const ENDED = Symbol("hive.ended");
 
 /** What a handle needs of its client. */
 export interface TaskClient {
-  [CONNECTION](app?: AppSender): Connection;
-  [ENDED](app: AppSender | undefined, taskId: string, options?: WaitOptions): Promise<Api.Task>;
+  [CONNECTION](): Connection;
   request<Body = unknown>(method: string, path: string, options?: RequestOptions): Promise<Body>;
   waitForTask(taskId: string, options?: WaitOptions): Promise<Api.Task>;
   listTasks(filter: Api.operations["ListTasks"]["parameters"]["query"]): AsyncGenerator<Api.Task>;
@@ -87,7 +85,7 @@ export class Handle<Result = unknown, Time extends Duration = Duration> extends 
   }
 
   protected override get [ADDRESS](): Address {
-    return { connection: this.#client[CONNECTION](this.#app), app: this.#app, taskId: this.id };
+    return { connection: this.#client[CONNECTION](), app: this.#app, taskId: this.id };
   }
 
   get #path(): string {
@@ -119,7 +117,7 @@ export class Handle<Result = unknown, Time extends Duration = Duration> extends 
 
   /** Waits for the end, and returns the task, however it has ended. */
   ended(options?: WithUnits<WaitOptions, Time>): Promise<Api.Task> {
-    return this.#client[ENDED](this.#app, this.id, options);
+    return this.#client.waitForTask(this.id, options);
   }
 
   /** The task as it is now. */
@@ -319,7 +317,7 @@ export class Handle<Result = unknown, Time extends Duration = Duration> extends 
     if (status.is_array) {
       for await (const item of this.#client.listTasks({ array_id: id, states: ["failed"], limit: 1 })) {
         message += `; ${item.id}: ${item.status.reason_text}`;
-        error = (await this.#client[ENDED](this.#app, item.id)).status.error;
+        error = (await this.#client.waitForTask(item.id)).status.error;
         break;
       }
     }
@@ -336,7 +334,7 @@ export class Handle<Result = unknown, Time extends Duration = Duration> extends 
     let unread = array.items?.completed ?? 0;
     const read = async (item: Api.Task) => {
       unread--;
-      const ended = await unguarded(() => this.#client[ENDED](this.#app, item.id));
+      const ended = await unguarded(() => this.#client.waitForTask(item.id));
       results[item.item_index] = await this.#resultOf(ended);
     };
     const items: Api.Task[] = [];

@@ -53,7 +53,7 @@ export class KeyedHandle<Result = unknown, Time extends Duration = Duration> ext
     spec.unique &&= { ...spec.unique, key };
     if (task.app) spec.unique = { ...spec.unique, key, keeps_signals: true };
     const start = () => runSubmitHooks(task.app, spec, input);
-    const connection = client[CONNECTION](task.app);
+    const connection = client[CONNECTION]();
     this.#address = { connection, app: task.app, uniqueKey: key, spec, start, input: checked };
   }
 

@@ -8,14 +8,14 @@ import { confirmHeldEnd } from "../base/held_end.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { warnOnce } from "../base/logger.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
-import { hasProxy, type Incoming, type RequestSignal, type Send, sendWithFetch } from "./send.js";
+import type { Incoming, RequestSignal, Send } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 import { SlowLink } from "./slow_link.js";
 
 const TRY_MS = 10_000;
 const TRY_MS_MAX = 640_000;
 const WARN_AFTER_MS = 3000;
-const NOT_REACHED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_OSSL_.*)$/;
+const NOT_REACHED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|ERR_PROXY_TUNNEL|ERR_OSSL_.*)$/;
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA/;
 
 type Scalar = string | number | boolean | Date;
@@ -117,7 +117,7 @@ async function refusalOf(response: Incoming): Promise<HiveError> {
 }
 
 function networkError(url: string, error: unknown): HiveError {
-  const { code = "", message } = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
+  const { code = "", message } = error as NodeJS.ErrnoException;
   if (UNTRUSTED.test(code)) {
     const nextStep = "check HIVE_CLIENT_TLS_AUTHORITY, HIVE_CLIENT_TLS_SERVER_NAME and the client certificate";
     return new HiveError("permission_denied", `TLS with ${url} failed: ${message}`, { nextStep, cause: error });
@@ -237,8 +237,7 @@ export class Connection {
     readonly prepare?: (body: string, connection: Connection) => Promise<void> | undefined,
   ) {
     this.#send = send;
-    const skipsProxy = send !== sendWithFetch && !settings.followsProxy && hasProxy();
-    this.#routeNote = skipsProxy ? " (tried directly; to use the proxy, use an app's client without tls options)" : "";
+    this.#routeNote = settings.tls && settings.proxyEnv ? " (tried directly, as tls options bypass the proxy)" : "";
     this.#tokenOfFile = watchedFile(settings.token ? undefined : settings.tokenFile, "tokenFile");
     this.#token();
   }

@@ -7,15 +7,13 @@ import tls from "node:tls";
 import { invalid } from "../base/errors.js";
 import { emptyContext } from "../base/interpreter.js";
 import { ResponseParser } from "./response_parser.js";
-import { IDLE_MS, type Incoming, type Outgoing, type Send, targetOf, watchedTls } from "./send.js";
+import { IDLE_MS, type Incoming, type Outgoing, type Send, targetOf, USER_AGENT, watchedTls } from "./send.js";
 import type { TlsOptions } from "./settings.js";
 
 /** Announces each request as `fetch` does on its own channel, for the check for outside work. */
 export const REQUEST_CHANNEL = "hive-orchestration:request";
 
 const IDLE_CONNECTIONS_MAX = 256;
-/** Some web firewalls reject a request without this header. */
-const USER_AGENT = "user-agent: hive-orchestration (TypeScript)\r\n";
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const HEADER_VALUE = /^[\t -~]*$/;
 
@@ -30,7 +28,7 @@ type Credentials = ReturnType<ReturnType<typeof watchedTls>>;
 function headOf({ host, path }: Target, { method, headers, body = "" }: Outgoing): string {
   if (!TOKEN.test(method)) throw invalid("method", `must be an HTTP method, got ${JSON.stringify(method)}`);
   let head = `${method} ${path} HTTP/1.1\r\nhost: ${host}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
-  head += USER_AGENT;
+  head += `user-agent: ${USER_AGENT}\r\n`;
   for (const name in headers) {
     const value = headers[name] as string;
     if (!TOKEN.test(name) || !HEADER_VALUE.test(value)) {
@@ -174,7 +172,7 @@ class KeptSocket {
 }
 
 /** A sender with its own connections. It reads no event streams. */
-export function leanSender(options: TlsOptions = {}): Send {
+export function leanSender(options?: TlsOptions): Send {
   const readCredentials = watchedTls(options);
   const pools = new Map<string, KeptSocket[]>();
   const connect = (target: Target): KeptSocket => {

@@ -1,11 +1,13 @@
-// Two ways to send one HTTP request.
+// What a sender of one HTTP request does, and the sender that uses `node:http`.
 import http from "node:http";
 import https from "node:https";
 import { urlToHttpOptions } from "node:url";
-import { type TlsOptions, watchedFile } from "./settings.js";
+import { type Settings, type TlsOptions, watchedFile } from "./settings.js";
 
 /** A firewall may silently forget an idle connection. Nodes close theirs after 75 s, and common proxies after 60 s. */
 export const IDLE_MS = 15_000;
+/** Some web firewalls reject a request without a user agent. */
+export const USER_AGENT = "hive-orchestration (TypeScript)";
 const TARGETS_MAX = 100;
 
 /** What a sender needs of an AbortSignal. A real one is slow to create. */
@@ -33,42 +35,6 @@ export interface Incoming {
 }
 
 export type Send = (url: string, request: Outgoing) => Promise<Incoming>;
-
-/** Once the headers have arrived, a garbage collection can make the fetch of Node.js ignore its signal. */
-async function* chunksOf({ body }: Response, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-  if (!body) return;
-  const reader = body.getReader();
-  const cancel = () => void reader.cancel().catch(() => {});
-  signal.addEventListener("abort", cancel);
-  try {
-    signal.throwIfAborted();
-    for (let part = await reader.read(); !part.done; part = await reader.read()) yield part.value;
-    signal.throwIfAborted();
-  } finally {
-    cancel();
-  }
-}
-
-export const sendWithFetch: Send = async (url, request) => {
-  const abort = new AbortController();
-  request.signal.addEventListener("abort", () => abort.abort(request.signal.reason));
-  // Refusing redirects keeps the token at its node, and saves fetch a copy of the body.
-  const response = await fetch(url, { ...request, signal: abort.signal, redirect: "error" });
-  return {
-    status: response.status,
-    retryAfter: response.headers.get("retry-after"),
-    warning: response.headers.get("hive-warning"),
-    bytes: async (onData) => {
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of chunksOf(response, abort.signal)) {
-        chunks.push(chunk);
-        onData?.();
-      }
-      return Buffer.concat(chunks);
-    },
-    chunks: () => chunksOf(response, abort.signal),
-  };
-};
 
 export interface SenderOptions {
   /**
@@ -140,16 +106,16 @@ export function targetOf(url: string): Target {
 }
 
 /** Returns a function that gives the options of a TLS connection, with the current text of the files. */
-export function watchedTls(tls: TlsOptions) {
+export function watchedTls(tls: TlsOptions = {}) {
   const authority = watchedFile(tls.authority, "tls.authority");
   const certificate = watchedFile(tls.certificate, "tls.certificate");
   const key = watchedFile(tls.key, "tls.key");
   return () => ({ ca: authority(), cert: certificate(), key: key(), servername: tls.serverName });
 }
 
-/** Unlike fetch, `node:http` takes a CA and a client certificate. It also needs less time for a request. */
-export function nodeSender(tls: TlsOptions = {}, { isEager = false }: SenderOptions = {}): Send {
-  const pool = { keepAlive: true, timeout: IDLE_MS };
+/** Serves proxies, event streams, Bun and Deno. A connection with TLS options is always direct. */
+export function nodeSender({ tls, proxyEnv }: Partial<Settings> = {}, { isEager = false }: SenderOptions = {}): Send {
+  const pool = { keepAlive: true, timeout: IDLE_MS, proxyEnv: tls ? undefined : proxyEnv };
   const plain = new http.Agent(pool);
   const secure = new https.Agent(pool); // a renewed certificate gets connections of its own
   const secured = watchedTls(tls);
@@ -157,10 +123,10 @@ export function nodeSender(tls: TlsOptions = {}, { isEager = false }: SenderOpti
     new Promise((resolve, reject) => {
       // Node.js copies the options several times, so it gets no more than it needs.
       const { hostname, port, path, auth } = targetOf(url);
-      const options = { hostname, port, path, auth, method, headers, agent: plain };
+      const options = { hostname, port, path, auth, method, headers: { "user-agent": USER_AGENT, ...headers } };
       const request = url.startsWith("https:")
         ? https.request(Object.assign(options, secured(), { agent: secure }))
-        : http.request(options);
+        : http.request(Object.assign(options, { agent: plain }));
       signal.addEventListener("abort", () => {
         request.destroy(signal.reason as Error);
         reject(signal.reason); // Deno 2.5 emits no event for a request whose connection was cut
@@ -169,12 +135,4 @@ export function nodeSender(tls: TlsOptions = {}, { isEager = false }: SenderOpti
       request.on("response", (response) => resolve(incoming(response, isEager)));
       request.end(body);
     });
-}
-
-/** Whether a proxy variable is set, and fetch reads it. Node.js does so only on request. */
-export function hasProxy(): boolean {
-  const { env, versions } = process;
-  const isRequested = env.NODE_USE_ENV_PROXY === "1" || Reflect.get(http.globalAgent, "options")?.proxyEnv;
-  if (!isRequested && !versions.bun && !versions.deno) return false;
-  return ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"].some((name) => env[name] || env[name.toLowerCase()]);
 }

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from "node:fs";
+import http from "node:http";
 import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
@@ -48,10 +49,20 @@ export interface Settings {
   tokenFile: string | undefined;
   tls: TlsOptions | undefined;
   timeoutMs: number;
-  /** Sends every request with fetch, so that the runtime applies its proxy variables to all of them. */
-  followsProxy?: boolean;
-  /** Sends with the lean client. */
-  isLean?: boolean;
+  /** Undefined without an outbound proxy. */
+  proxyEnv: http.ProxyEnv | undefined;
+}
+
+export const IS_NODE_JS = !process.versions.bun && !process.versions.deno;
+
+/** The proxy variables, as the runtime's `fetch` reads them. Node.js does so only on request. */
+function readProxyEnv(): http.ProxyEnv | undefined {
+  const isRequested = !IS_NODE_JS || process.env.NODE_USE_ENV_PROXY === "1";
+  const env = Reflect.get(http.globalAgent, "options")?.proxyEnv ?? (isRequested ? process.env : {});
+  const read = (name: string): string | undefined => env[name.toLowerCase()] || env[name];
+  const fallback = read(IS_NODE_JS ? "HTTP_PROXY" : "ALL_PROXY");
+  const [HTTP_PROXY, HTTPS_PROXY] = [read("HTTP_PROXY") || fallback, read("HTTPS_PROXY") || fallback];
+  return HTTP_PROXY || HTTPS_PROXY ? { HTTP_PROXY, HTTPS_PROXY, NO_PROXY: read("NO_PROXY") } : undefined;
 }
 
 function checkedUrl(given: string): string {
@@ -86,6 +97,7 @@ export function readSettings({ url, token, tokenFile, tls, timeout }: ClientOpti
     tokenFile: isGiven ? tokenFile : env.HIVE_CLIENT_TOKEN_FILE,
     tls: hasTls ? files : undefined,
     timeoutMs,
+    proxyEnv: readProxyEnv(),
   };
 }
 

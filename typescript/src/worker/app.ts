@@ -21,7 +21,7 @@ import { TASK_OPTIONS } from "../base/options.js";
 import { checkSubmitHook, type Submission, type SubmitHook } from "../base/submit_hooks.js";
 import { APP, type AppSender, type TaskConfig, type TaskRef, type WorkflowOptions } from "../base/target.js";
 import type { Stored } from "../base/values.js";
-import { Client, followingProxy, getClient } from "../client/client.js";
+import { Client, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
 import { isInsideTask } from "./executing.js";
 import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
@@ -110,11 +110,11 @@ export class Hive extends Worker {
 
   /**
    * The client of the app's functions and worker. It is `getClient()`, unless the app has client options of its own.
-   * A test can assign another: `app.client = server.client`. Behind an outbound proxy, it is a copy of that client.
+   * A test can assign another: `app.client = server.client`.
    */
   get client(): Client {
     if (this.#clientOptions) this.#client ??= new Client(this.#clientOptions);
-    return followingProxy(this.#client ?? getClient());
+    return this.#client ?? getClient();
   }
 
   /** Replaces the app's client. `undefined` goes back to its client options, or else to `getClient()`. */

@@ -162,9 +162,7 @@ export class Registration {
     const started = { ns: clockNs(), wallMs: Date.now() };
     const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory, started };
     // The thread needs none of the program's loaders and preloaded modules.
-    const env: NodeJS.ProcessEnv = { ...process.env, NODE_OPTIONS: "" };
-    if (connection.settings.followsProxy) env.NODE_USE_ENV_PROXY = "1"; // in place of --use-env-proxy
-    const options = { workerData, execArgv: [], env };
+    const options = { workerData, execArgv: [], env: { ...process.env, NODE_OPTIONS: "" } };
     this.#thread = new Thread(SESSION_THREAD_SOURCE, { ...options, eval: true });
     this.#thread.on("message", (message: ThreadMessage) => this.#heed(message));
     this.#thread.on("error", (cause: Error) => {

@@ -14,7 +14,7 @@ import { wrapJoins } from "../durable/event_loop/joins.js";
 import { JOURNAL_LEVEL } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import { Connection } from "../http/connection.js";
-import { senderFor, usesLeanClient } from "../http/senders.js";
+import { senderFor } from "../http/senders.js";
 import type { OutboxDatabase } from "../outbox/database.js";
 import { Relay, SIGNALS } from "../outbox/relay.js";
 import { Engine, type EngineOptions } from "./engine.js";
@@ -343,8 +343,7 @@ export class Worker implements AsyncDisposable {
       workflows: workflowTypes(this.#tasks),
     };
     checkQueues(spec);
-    const { settings: given, logger } = Client.connectionOf(this[CLIENT]);
-    const settings = { ...given, isLean: usesLeanClient() };
+    const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     clearTimeout(exitTimer);
     this.#engine = new Engine({ ...this.#options, spec, tasks, connection, ownsProcess });
