@@ -107,7 +107,7 @@ export interface TaskOptions extends RetryOptions {
   outputs?: Record<string, string | Output>;
   /** The content type of a payload that is not JSON. */
   contentType?: string;
-  /** A W3C trace context, such as `ctx.traceParent`. */
+  /** A W3C trace context, such as `ctx.traceParent`. Default: OpenTelemetry's active span. */
   traceParent?: string;
 }
 

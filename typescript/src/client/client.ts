@@ -45,6 +45,7 @@ import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
 import { KeyedHandle, type KeyedOptions } from "./keyed.js";
 import { documentOf, type PlanLike, splitDefinition } from "./plan.js";
 import * as specs from "./specs.js";
+import { traced } from "./tracing.js";
 import { guarded } from "./wait_guard.js";
 import { WAIT_OPTIONS, Waiter, type WaitOptions } from "./waiter.js";
 
@@ -121,7 +122,7 @@ function planFields({ params, targets, noCache, title, unique, idempotencyKey }:
     arguments: encodeJson(params, "params"),
     targets,
     no_cache: noCache === true ? ["*"] : noCache || undefined,
-    parent_spec: parent,
+    parent_spec: traced(parent),
     idempotency_key: idempotencyKey || newKey(),
   };
 }
@@ -583,7 +584,7 @@ export class Client {
     this.#creators.set(timeoutMs, creator);
     const held = confirmAllHeldEnds(timeoutMs ?? this.#connection.settings.timeoutMs);
     if (held) await held;
-    const created = await creator.create(spec);
+    const created = await creator.create(traced(spec));
     if (app && created.holder_type) {
       const message = `the unique key ${spec.unique?.key} is held by ${created.task_id}, a ${created.holder_type} task`;
       const nextStep = `give ${spec.type} its own keys`;

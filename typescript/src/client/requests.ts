@@ -15,6 +15,7 @@ import { encodeJson, type Schema, validate } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { inPath } from "../http/connection.js";
 import { type KeyedAddress, nameOf, pollMs, waitText } from "./address.js";
+import { traced } from "./tracing.js";
 import { guarded } from "./wait_guard.js";
 import type { WaitOptions } from "./waiter.js";
 
@@ -55,7 +56,7 @@ export async function post(
 ): Promise<Api.SignalTaskResponse> {
   const isKeyed = uniqueKey !== undefined;
   const path = isKeyed ? "/signals" : `/tasks/${inPath(taskId as string, "taskId")}/signals/${inPath(name, "name")}`;
-  const body = isKeyed ? { ...message, name, unique_key: uniqueKey, start: start?.() } : message;
+  const body = isKeyed ? { ...message, name, unique_key: uniqueKey, start: start && traced(start()) } : message;
   const submitTimeoutMs = app?.submitTimeoutMs();
   const waitMs = submitTimeoutMs ? Math.min(replyWaitMs, FIRST_WAIT_MS) : replyWaitMs;
   const query = { wait: waitText(waitMs) };

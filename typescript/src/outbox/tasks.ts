@@ -12,6 +12,7 @@ import { runSubmitHooks } from "../base/submit_hooks.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { outputOf, roundTrip } from "../base/values.js";
 import { type Client, clientOf } from "../client/client.js";
+import { traced } from "../client/tracing.js";
 import type { Handle } from "../client/handle.js";
 import type * as Api from "../generated/api.js";
 import { isPool, type Queryable, rowsOf } from "./database.js";
@@ -118,7 +119,7 @@ export async function submit<Input = unknown>(
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;
   checkKey(key, "idempotencyKey");
   const nowMs = Date.now();
-  const request = requestOf(spec, key, nowMs);
+  const request = requestOf(traced(spec), key, nowMs);
   const row = [key, request, nowMs];
   // An await before the first query would let the caller's ROLLBACK overtake it.
   const verdict = config.input?.["~standard"].validate(roundTrip(input, "payload"));
