@@ -1,6 +1,6 @@
 // Fails when a release of Node.js removes or changes one of the internals that the runtime reads.
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { pbkdf2, pbkdf2Sync } from "node:crypto";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { lookup } from "node:dns/promises";
@@ -14,8 +14,8 @@ import { expect, onTestFinished, test } from "vitest";
 import * as internals from "../src/base/interpreter.js";
 
 /** Collects the first resource of each kind, until the end of the test. */
-function watch(): (kind: ReturnType<typeof internals.kindOf>) => internals.Resource {
-  const resources = new Map<string, object>();
+function watch(): (kind: string) => internals.Resource {
+  const resources = new Map<string | undefined, object>();
   const init = (_id: number, type: string, _trigger: number, resource: object) => {
     if (!resources.has(internals.kindOf(type))) resources.set(internals.kindOf(type), resource);
   };
@@ -76,7 +76,6 @@ test.each([
   ["a file operation", "request", () => readFile(new URL(import.meta.url))],
   ["a name lookup", "request", () => lookup("localhost")],
   ["a child process", "request", () => once(spawn(process.execPath, ["--version"], { stdio: "ignore" }), "exit")],
-  ["a tick", "passive", () => process.nextTick(() => {})],
 ] as const)("%s has the kind %s", async (_, kind, start) => {
   const first = watch();
   const done = start();
@@ -86,13 +85,10 @@ test.each([
 
 test("an HTTP request shows whether it awaits its response", async () => {
   const states: unknown[] = [];
-  const url = await serve(() => {
-    const [request, socket] = [first("http"), first("socket")];
-    states.push(internals.awaitsResponse(request), socket.hasRef?.() && internals.socketOf(request) === socket);
-  });
+  const url = await serve(() => states.push(internals.awaitsResponse(first("http"))));
   const first = watch();
   await new Promise((resolve) => get(url, (response) => response.resume().on("end", resolve)));
-  expect([...states, internals.awaitsResponse(first("http"))]).toEqual([true, true, false]);
+  expect([...states, internals.awaitsResponse(first("http"))]).toEqual([true, false]);
 });
 
 test("fetch announces its request, which shows whether it is pending", async () => {
@@ -106,14 +102,6 @@ test("fetch announces its request, which shows whether it is pending", async () 
   await (await fetch(await serve(() => states.push(internals.isFetching(request))))).text();
   expect([...states, internals.isFetching(request)]).toEqual([true, false]);
   expect(request).toHaveProperty("aborted", false);
-});
-
-test("the pipe of the standard output can be told from a connection", () => {
-  const program = `
-    const resources = [];
-    require("async_hooks").createHook({ init: (...args) => resources.push(args[3]) }).enable();
-    process.stdout.write(String(resources.some(${internals.isStandardStream})));`;
-  expect(execFileSync(process.execPath, ["-e", program], { encoding: "utf8" })).toBe("true");
 });
 
 test("an empty context has none of its creator's values, which the creator keeps", () => {

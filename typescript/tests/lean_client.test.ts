@@ -164,7 +164,7 @@ describe("a connection", () => {
 
   test("is no outside work of a function, but each of its requests is", async () => {
     const activity = new Activity({} as Activity["owner"]);
-    const work = () => [...activity.outsideWaits.pending(), ...activity.outsideWaits.unknown()].map(({ what }) => what);
+    const work = () => activity.outsideWaits.pending().map(({ what }) => what);
     const seen: string[][] = [];
     const { connection } = await serve((socket) => seen.push(work()) && socket.write(ONE));
     activity.follow();

@@ -1,13 +1,14 @@
 // What the worker does about work that it does not recognize, or cannot see.
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { execFile, spawn } from "node:child_process";
+import { pbkdf2 } from "node:crypto";
 import { once } from "node:events";
-import { get } from "node:http";
-import { connect, type Socket } from "node:net";
+import { connect, Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { MessageChannel, type MessagePort } from "node:worker_threads";
+import { MessageChannel } from "node:worker_threads";
+import { gzip } from "node:zlib";
 import type { Context } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, onTestFinished, vi } from "vitest";
@@ -39,38 +40,12 @@ function runWithoutTimeLimit(code: (ctx: Context) => unknown) {
   return replay(flow, []);
 }
 
-function connectToNode(): Socket {
-  return connect(Number(new URL(server.url).port), "127.0.0.1");
-}
-
-/** A connection that is open before any function runs, like that of a pool. */
-async function sharedConnection(): Promise<Socket> {
-  const socket = connectToNode();
-  onTestFinished(() => void socket.destroy());
-  await once(socket, "connect");
-  return socket;
-}
-
-async function askOften(socket: Socket): Promise<void> {
-  for (let round = 0; round < 5; round++) {
-    socket.write("GET /api/v1/whoami HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n");
-    await once(socket, "data");
-  }
-}
-
-/** Posts after many turns of the event loop, which belong to no function. */
-const postLater = AsyncResource.bind(async (port: MessagePort) => {
-  for (let turn = 0; turn < 100; turn++) await nextTurn();
-  port.postMessage("done");
-});
-
-/** Waits as for a thread: only the open port shows the work. */
-async function awaitMessage(): Promise<void> {
-  const { port1, port2 } = new MessageChannel();
-  void postLater(port2);
-  await once(port1, "message");
-  port1.close();
-}
+/** Computations in Node.js's threads. They have no effect and always give the same result, so they need no step. */
+const COMPUTATIONS = [
+  ["pbkdf2", () => promisify(pbkdf2)("a", "b", 50_000, 8, "sha256")],
+  ["Web Crypto", () => crypto.subtle.digest("SHA-256", new Uint8Array(8 << 20))],
+  ["gzip", () => promisify(gzip)(new Uint8Array(8 << 20))],
+] as const;
 
 test("an unreferenced timer that wins against a step is a bug", async () => {
   const flow = workflow("timed", (_, ctx) => {
@@ -80,97 +55,31 @@ test("an unreferenced timer that wins against a step is a bug", async () => {
   await expect(flow.invoke()).rejects.toThrow("a timer outside steps has fired");
 });
 
-test("a function is not suspended while a branch awaits an unknown resource", async () => {
-  const { next } = await runWithoutTimeLimit(async (ctx) => {
-    const ask = () => awaitMessage().then(() => ctx.signal("asked"));
-    AsyncResource.bind(() => {}); // only carries a context, so nothing must wait for it
-    return Promise.race([ask(), ctx.signal("never")]);
-  });
-  expect(next).toEqual(["never", "asked"]);
-});
-
-test("a replay awaits the resource that precedes a recorded call", async () => {
+test.each(COMPUTATIONS)("a replay awaits the job of %s that precedes a recorded call", async (_, compute) => {
   const run = await startAlone("recorded", (ctx) => {
     const ask = async () => {
-      if (ctx.attempt > 1) await awaitMessage();
+      if (ctx.attempt > 1) await compute();
       return (await ctx.approval("ship")).approved;
     };
     return Promise.race([ask(), ctx.signal("never")]);
   });
   await reaches(run, "suspended");
   await run.approve("ship");
-  expect(await run.result()).toBe(true);
+  expect(await run.result({ timeout: "20s" })).toBe(true);
 });
 
-test("an idle resource gives one warning, and does not park", async () => {
-  const channels: MessageChannel[] = [];
-  onTestFinished(() => channels[0]?.port1.close());
-  const now = performance.now.bind(performance);
-  let skippedMs = 0;
-  setClock(() => now() + skippedMs);
-  const begun = gate();
-  const skipLimit = async () => {
-    await begun.opened;
-    await nextTurn();
-    await nextTurn(); // the function has come to rest, and the time limit has begun
-    skippedMs = 5000;
-  };
-  void skipLimit();
-  const run = await startAlone("open", (ctx) => {
-    begun.open();
-    channels.push(new MessageChannel());
-    channels[0]?.port1.on("message", () => {});
-    return ctx.signal("never");
-  });
-  await reaches(run, "suspended");
-  expect((await run.logs()).match(/MESSAGEPORT outside steps is still open/g)).toHaveLength(1);
-});
-
-test("a function's own connection counts after an HTTP request", async () => {
-  const { next } = await runWithoutTimeLimit(async (ctx) => {
-    await new Promise((resolve) => get(server.url, (response) => response.resume().on("end", resolve)));
-    const socket = connectToNode();
-    const answered = askOften(socket).then(() => socket.destroy());
-    return Promise.race([answered.then(() => ctx.signal("answered")), ctx.signal("never")]);
-  });
-  expect(next).toEqual(["never", "answered"]);
-});
-
-test("a request on a shared connection counts until it is answered", async () => {
-  const socket = (await sharedConnection()).on("data", () => {});
-  const { next } = await runWithoutTimeLimit((ctx) =>
-    Promise.race([askOften(socket).then(() => ctx.signal("answered")), ctx.signal("never")]),
-  );
-  expect(next).toEqual(["never", "answered"]);
-});
-
-test("a write to a shared connection without a reader does not put off a suspension", async () => {
-  const socket = await sharedConnection();
+test("neither an open resource nor a write to a connection puts off a suspension", async () => {
+  const socket = connect(Number(new URL(server.url).port), "127.0.0.1").on("data", () => {});
+  onTestFinished(() => void socket.destroy());
+  await once(socket, "connect");
   const { next } = await runWithoutTimeLimit((ctx) => {
+    const { port1 } = new MessageChannel();
+    onTestFinished(() => port1.close());
+    port1.on("message", () => {});
     socket.write("GET /");
     return ctx.signal("never");
   });
-  expect([next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
-});
-
-test("a write to an unreferenced connection does not put off a suspension", async () => {
-  const socket = (await sharedConnection()).on("data", () => {}).unref();
-  const { next } = await runWithoutTimeLimit((ctx) => {
-    socket.write("GET /");
-    return ctx.signal("never");
-  });
-  expect([next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
-});
-
-test("a request counts however long its connection has been silent", async () => {
-  const socket = (await sharedConnection()).on("data", () => {});
-  await runWithoutTimeLimit(() => socket.write("GET /api/v1/whoami HTTP/1.1\r\n"));
-  setClock(() => 10_000);
-  const flow = workflow("patient", (_, ctx) => {
-    socket.write("host: 127.0.0.1\r\n\r\n");
-    return Promise.race([once(socket, "data").then(() => ctx.signal("answered")), ctx.signal("never")]);
-  });
-  expect((await replay(flow, [])).next).toEqual(["never", "answered"]);
+  expect([next, Object.hasOwn(Socket.prototype, "write")]).toEqual([["never"], false]);
 });
 
 test("console output that nobody reads does not put off a suspension", async () => {
@@ -200,7 +109,7 @@ test("a wait that nothing shows gives one warning if calls follow it after the s
   expect(own).toEqual([expect.stringContaining("the signal one is put off")]);
 });
 
-test("a call that follows an open resource after the suspension gets its own warning", async () => {
+test("a call that follows an open resource after the suspension gives a warning", async () => {
   const channels: MessageChannel[] = [];
   const answered = gate();
   const run = await startAlone("late", (ctx) => {
@@ -216,7 +125,6 @@ test("a call that follows an open resource after the suspension gets its own war
   await reaches(run, "suspended");
   channels[0]?.port2.postMessage("done");
   await answered.opened;
-  expect(await run.logs()).toContain("MESSAGEPORT outside steps is still open");
   expect(warnings.filter((text) => text.includes(run.id)).join()).toContain("the signal asked is put off");
 });
 
@@ -250,11 +158,11 @@ test("in a replay, a result does not overtake the outside work that it followed"
   expect(await run.result()).toEqual(["Ann", "Bob"]);
 });
 
-test("in a replay, a result does not overtake a request on a shared connection", async () => {
-  const socket = (await sharedConnection()).on("data", () => {});
-  const run = await startAlone("pooled", (ctx) => {
+test("in a replay, a result does not overtake an HTTP request", async () => {
+  const run = await startAlone("fetching", (ctx) => {
     const { pay, order } = payments(ctx);
-    return Promise.all([askOften(socket).then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]).then(() => order);
+    const answered = fetch(`${server.url}/api/v1/whoami`).then((response) => response.text());
+    return Promise.all([answered.then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]).then(() => order);
   });
   await reaches(run, "suspended");
   await run.signal("go");

@@ -4,7 +4,6 @@
 // Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
 // every promise. So these functions read a few of the resources' fields.
 import { AsyncResource } from "node:async_hooks";
-import { Socket } from "node:net";
 import { types } from "node:util";
 
 /** What an `init` hook gets, or a request of `fetch`. Each kind has only some of these fields. */
@@ -16,9 +15,7 @@ export interface Resource {
   ondone?: unknown;
   run?(...args: unknown[]): unknown;
   buffer?: unknown;
-  fd?: number;
-  handle?: Resource;
-  req?: { destroyed: boolean; res?: { complete: boolean } | null; socket?: { _handle?: { _parent?: object } } };
+  req?: { destroyed: boolean; res?: { complete: boolean } | null };
   completed?: boolean;
   aborted?: boolean;
 }
@@ -26,7 +23,7 @@ export interface Resource {
 /** Announces the requests of `fetch`, which create no resource on a pooled connection. */
 export const FETCH_CHANNEL = "undici:request:create";
 
-/** The kinds of resource by their type names. The first match counts. */
+/** The kinds of resource whose work is certain to end, by their type names. The first match counts. */
 const KINDS = [
   ["timer", /^Timeout$/],
   ["immediate", /^Immediate$/],
@@ -34,14 +31,10 @@ const KINDS = [
   ["http", /^HTTPCLIENTREQUEST$/],
   ["request", /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFO|QUERYWRAP|(TCP|PIPE)CONNECTWRAP|PROCESSWRAP)/],
   ["crypto", /REQUEST$/],
-  ["socket", /^(TCP|PIPE)WRAP$/],
-  // These end before the function comes to rest, never call it, or do their work through other resources.
-  ["passive", /^(TickObject|Microtask|(FILE|DIR)HANDLE|DNSCHANNEL|(TLS|TTY|SIGNAL)WRAP)$/],
-  ["passive", /^(HTTPINCOMINGMESSAGE|ELDHISTOGRAM)$/],
 ] as const;
 
-export function kindOf(type: string): (typeof KINDS)[number][0] | "unknown" {
-  return KINDS.find(([, pattern]) => pattern.test(type))?.[0] ?? "unknown";
+export function kindOf(type: string): (typeof KINDS)[number][0] | undefined {
+  return KINDS.find(([, pattern]) => pattern.test(type))?.[0];
 }
 
 /** Whether a timer or an immediate has yet to fire. */
@@ -73,33 +66,8 @@ export function watchCryptoJob(job: Resource): () => boolean {
   return () => Boolean(job.ondone) || types.isPromise(started);
 }
 
-/** The pipe of stdout or stderr, which a function's `console.log` may open, or a write that waits for its reader. */
-export function isStandardStream(resource: Resource): boolean {
-  const { fd } = resource.handle ?? resource;
-  return fd === 1 || fd === 2;
-}
-
-export function isUnreferenced(socket: Socket): boolean {
-  const { _handle } = socket as { _handle?: Resource & { _parent?: Resource } };
-  return (_handle?._parent ?? _handle)?.hasRef?.() === false;
-}
-
 export function awaitsResponse({ req }: Resource): boolean {
   return req?.destroyed === false && !req.res?.complete;
-}
-
-/** The socket resource that carries an HTTP request, also below TLS. */
-export function socketOf({ req }: Resource): object | undefined {
-  return req?.socket?._handle?._parent ?? req?.socket?._handle;
-}
-
-/** Reports all later writes to sockets. No hook or channel does, because most writes end at once. */
-export function watchWrites(onWrite: (socket: Socket) => void): void {
-  const { write } = Socket.prototype;
-  Socket.prototype.write = function (this: Socket, ...args: unknown[]): boolean {
-    onWrite(this);
-    return Reflect.apply(write, this, args);
-  };
 }
 
 export function isFetching(request: Resource): boolean {

@@ -3,17 +3,18 @@ import { failureOf } from "../../reports/failures.js";
 import type { Link } from "../links/link.js";
 import type { Call } from "../machine/calls.js";
 import { STEP_ADVICE } from "../machine/changes.js";
-import { type Finding, type FindingKind, findingOf } from "../machine/findings.js";
+import type { Finding, FindingKind } from "../machine/findings.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
 import type { OutsideJob } from "./outside_waits.js";
 
 const LOOK_MS = 5;
 /** How long outside work may take. */
 const OUTSIDE_MS = 60_000;
-const UNKNOWN_WAIT_MS = 5000;
+/** How long a replayed result waits for outside work that may lead to an earlier call. */
+const ORDER_MS = 5000;
 
 /** The topics of warnings about outside work. An attempt gets one warning about each. */
-type Subject = "known" | "unknown" | "late";
+type Subject = "pending" | "late";
 
 function endsBefore(job: OutsideJob, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
@@ -38,8 +39,7 @@ class Patience {
 }
 
 export class OutsideWork {
-  readonly #known = new Patience();
-  readonly #unknown = new Patience();
+  readonly #end = new Patience();
   readonly #order = new Patience();
   readonly #warnedOf = new Set<Subject>();
   /** For each set of equal calls, whether one of them has followed outside work. */
@@ -71,10 +71,9 @@ export class OutsideWork {
     if (decision === "deliver") return this.#waitsForOrder() ? { ms: LOOK_MS } : undefined;
     if (decision === "judge") this.#rivals ??= new Set(this.#timers());
     const jobs = this.link.activity.outsideWaits.pending();
-    if (jobs.length > 0 && this.#waitsForKnown(jobs)) return { ms: LOOK_MS };
-    this.#known.reset();
-    const unknown = this.#objectionOfUnknown();
-    return { ms: unknown.ms, finding: (jobs[0] && this.#leave(jobs[0])) ?? unknown.finding };
+    if (jobs.length > 0 && this.#waitsForEnd(jobs)) return { ms: LOOK_MS };
+    this.#end.reset();
+    return jobs[0] && { finding: this.#leave(jobs[0]) };
   }
 
   /**
@@ -89,8 +88,7 @@ export class OutsideWork {
 
   /** Resets the waits for outside work, because the function has received a result. */
   noteProgress(): void {
-    this.#known.reset();
-    this.#unknown.reset();
+    this.#end.reset();
     this.#order.reset();
     this.#rivals = undefined;
   }
@@ -137,8 +135,8 @@ export class OutsideWork {
     return this.link.activity.outsideWaits.pending().filter((job) => Number.isFinite(job.dueAt?.()));
   }
 
-  #waitsForKnown(jobs: readonly OutsideJob[]): boolean {
-    const beganAt = this.#known.wait(OUTSIDE_MS);
+  #waitsForEnd(jobs: readonly OutsideJob[]): boolean {
+    const beganAt = this.#end.wait(OUTSIDE_MS);
     if (beganAt === undefined) return false;
     return jobs.some((job) => endsBefore(job, beganAt + OUTSIDE_MS));
   }
@@ -148,27 +146,14 @@ export class OutsideWork {
    * Timers are left to the check for lost races.
    */
   #waitsForOrder(): boolean {
-    const { activity, policy } = this.link;
-    const hasUnknown = policy.mode !== "local" && activity.outsideWaits.unknown().length > 0;
-    if (!hasUnknown && activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
-    return this.#order.wait(UNKNOWN_WAIT_MS) !== undefined;
+    if (this.link.activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
+    return this.#order.wait(ORDER_MS) !== undefined;
   }
 
   #leave({ what }: OutsideJob): Finding | undefined {
     if (this.#isBug) return this.#finding(`${what} outside steps does not end in time; move it into a step`);
-    if (!this.#isFirst("known")) return undefined;
+    if (!this.#isFirst("pending")) return undefined;
     return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
-  }
-
-  /** Waits for open resources, and then warns once. The wait is short, because the function may not need them. */
-  #objectionOfUnknown(): Objection {
-    const { activity, policy } = this.link;
-    const [job] = policy.mode === "local" ? [] : activity.outsideWaits.unknown();
-    if (!job) return {};
-    if (this.#unknown.wait(UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
-    if (!this.#isFirst("unknown")) return {};
-    const problem = `${job.what} outside steps is still open, and the function goes on without it`;
-    return { finding: findingOf("unknown_wait", `${problem}; ${STEP_ADVICE}`) };
   }
 
   #isFirst(subject: Subject): boolean {

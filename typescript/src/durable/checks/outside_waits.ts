@@ -1,7 +1,6 @@
 // Outside work: the timers, thread jobs and I/O that function code starts outside steps. A function that awaits such
-// work only seems to be at rest.
-import { AsyncResource, createHook, executionAsyncId } from "node:async_hooks";
-import type { Socket } from "node:net";
+// work only seems to be at rest. An open connection or thread does not count, because nothing shows who waits for it.
+import { createHook, executionAsyncId } from "node:async_hooks";
 import * as internals from "../../base/interpreter.js";
 import type { Resource } from "../../base/interpreter.js";
 
@@ -14,15 +13,9 @@ export interface OutsideJob {
   dueAt?(): number;
 }
 
-/**
- * - `pending`: the work is under way, and will end.
- * - `unknown`: the resource is open, but nothing shows whether the function is waiting for it.
- */
-type State = "pending" | "unknown" | "ended";
-
 interface Watched extends OutsideJob {
   readonly asyncId?: number;
-  state(): State;
+  isPending(): boolean;
 }
 
 /**
@@ -53,9 +46,6 @@ export class OutsideWaits {
   #prunesAt = PRUNE_SIZE_MIN;
   /** The unreferenced timers, by id. Nothing waits for them, but they are watched until they fire. */
   readonly #hiddenTimers = new Set<number>();
-  /** The sockets of HTTP requests. A client keeps them open for its next request, so only the requests count. */
-  readonly #httpSockets = new WeakSet<object>();
-  #fetches: Resource[] = [];
 
   /** `onHiddenTimer` is called when an unreferenced timer, as in `AbortSignal.timeout`, settles a promise. */
   constructor(onHiddenTimer: () => void) {
@@ -71,60 +61,37 @@ export class OutsideWaits {
         this.#addTimer(asyncId, resource);
         break;
       case "immediate":
-        this.#addKnown("a setImmediate callback", () => internals.isScheduled(resource) && isReferenced());
+        this.#add({ what: "a setImmediate callback", isPending: () => internals.isScheduled(resource) && isReferenced() });
         break;
       case "zlib":
-        this.#addKnown("a zlib job", () => internals.isCompressing(resource));
+        this.#add({ what: "a zlib job", isPending: () => internals.isCompressing(resource) });
         break;
       case "http":
-        this.#httpSockets.add(internals.socketOf(resource) ?? resource);
-        this.#addKnown("an HTTP request", () => internals.awaitsResponse(resource));
+        this.#add({ what: "an HTTP request", isPending: () => internals.awaitsResponse(resource) });
         break;
       case "request":
-        this.#addKnown("an I/O request or child process", () => isUncalled() && isReferenced(), asyncId);
+        this.#add({ what: "an I/O request or child process", asyncId, isPending: () => isUncalled() && isReferenced() });
         break;
       case "crypto": {
         const isAsynchronous = internals.watchCryptoJob(resource);
-        this.#addKnown("a crypto job", () => isUncalled() && isAsynchronous(), asyncId);
+        this.#add({ what: "a crypto job", asyncId, isPending: () => isUncalled() && isAsynchronous() });
         break;
       }
-      case "socket":
-        this.#addSocket(resource);
-        break;
-      case "unknown":
-        this.#addOther(asyncId, type, resource);
-        break;
-      case "passive":
-        break;
     }
   }
 
   addFetch(request: Resource): void {
-    this.#fetches.push(request);
-    this.#addKnown("an HTTP request", () => internals.isFetching(request));
+    this.#add({ what: "an HTTP request", isPending: () => internals.isFetching(request) });
   }
 
-  /** Notes a write to a connection, which may be a pool's. If that has a reader, an answer may be on its way. */
-  addWrite(socket: Socket): void {
-    if (!socket.readable) return;
-    const { bytesRead } = socket;
-    const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
-    const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();
-    const state = () => (isOpen() && !internals.isUnreferenced(socket) ? "unknown" : "ended");
-    this.#add({ what: "a request on a connection", state });
-  }
-
-  /** The work that is known to be under way. */
+  /** The work that is under way. */
   pending(): readonly OutsideJob[] {
-    return this.#select("pending");
+    if (this.#jobs.length === 0) return [];
+    this.#prune();
+    return [...this.#jobs];
   }
 
-  /** The open resources that the function may be waiting for. */
-  unknown(): readonly OutsideJob[] {
-    return this.#select("unknown");
-  }
-
-  /** Whether no work is under way, no resource is open, and no unreferenced timer has yet to fire. */
+  /** Whether no work is under way, and no unreferenced timer has yet to fire. */
   get isEmpty(): boolean {
     this.#prune();
     return this.#jobs.length === 0 && ![...this.#hiddenTimers].some((asyncId) => uncalled.has(asyncId));
@@ -136,42 +103,19 @@ export class OutsideWaits {
     this.#hiddenTimers.clear();
   }
 
-  #addKnown(what: string, isPending: () => boolean, asyncId?: number): void {
-    this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
-  }
-
-  #addUnknown(what: string, isOpen: () => boolean | undefined, asyncId?: number): void {
-    this.#add({ what, asyncId, state: () => (isOpen() ? "unknown" : "ended") });
-  }
-
   #addTimer(asyncId: number, timer: Resource): void {
     const began = performance.now();
     const dueAt = () => began + internals.delayMsOf(timer);
     const isHidden = () => !timer.hasRef?.() && Number.isFinite(dueAt());
-    const state = (): State => {
-      if (!internals.isScheduled(timer)) return "ended";
-      if (timer.hasRef?.()) return "pending";
+    const isPending = () => {
+      if (!internals.isScheduled(timer)) return false;
       if (isHidden()) this.#hiddenTimers.add(asyncId);
-      return "ended";
+      return timer.hasRef?.() === true;
     };
     const onSettle = () => {
       if (isHidden()) this.#onHiddenTimer();
     };
-    this.#add({ what: "a timer", asyncId, dueAt, state }, onSettle);
-  }
-
-  #addSocket(socket: Resource): void {
-    if (this.#fetches.some(internals.isFetching)) return; // fetch does not tell which connection is its own
-    const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket) && !this.#httpSockets.has(socket);
-    this.#addUnknown("a connection", isOpen);
-  }
-
-  /** Watches a resource of an unknown type: a handle while it keeps the process alive, any other until its callback. */
-  #addOther(asyncId: number, type: string, resource: Resource): void {
-    if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
-    const isActive = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
-    const isOpen = () => isActive() && !internals.isStandardStream(resource);
-    this.#addUnknown(`a resource of the type ${type}`, isOpen, asyncId);
+    this.#add({ what: "a timer", asyncId, dueAt, isPending }, onSettle);
   }
 
   #add(job: Watched, onSettle?: () => void): void {
@@ -180,15 +124,8 @@ export class OutsideWaits {
     if (job.asyncId) awaitCallback(job.asyncId, onSettle);
   }
 
-  #select(state: State): readonly OutsideJob[] {
-    if (this.#jobs.length === 0) return [];
-    this.#prune();
-    return this.#jobs.filter((job) => job.state() === state);
-  }
-
   #prune(): void {
-    this.#keep((job) => job.state() !== "ended");
-    this.#fetches = this.#fetches.filter(internals.isFetching);
+    this.#keep((job) => job.isPending());
     this.#prunesAt = Math.max(2 * this.#jobs.length, PRUNE_SIZE_MIN);
   }
 

@@ -5,7 +5,7 @@
 // are enabled only while they are needed.
 import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncId, type HookCallbacks } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../../base/interpreter.js";
+import { FETCH_CHANNEL, watchAwaits } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
 import type * as Api from "../../generated/api.js";
 import { REQUEST_CHANNEL } from "../../http/lean.js";
@@ -81,9 +81,7 @@ function disableIfIdle(): void {
 export function holdScopes(): void {
   holders++;
   if (hook) return;
-  const hasWorkedBefore = isHookWorking;
   hook = enableHook({ init: onResource });
-  if (isHookWorking && !hasWorkedBefore) watchWrites((socket) => storage.getStore()?.outsideWaits?.addWrite(socket));
   subscribe(FETCH_CHANNEL, onFetch);
   subscribe(REQUEST_CHANNEL, onFetch);
 }

@@ -17,7 +17,6 @@ const REMARKS = [
   "order", // outside work or a guard has decided which of two equal calls came first
   "overrun", // a step has finished after its timeout
   "repeated", // ctx.first has started a thenable twice
-  "unknown_wait", // the function goes on while a resource is open
   "withdrawal", // only an earlier attempt has canceled a call
 ] as const;
 
