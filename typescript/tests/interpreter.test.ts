@@ -2,16 +2,16 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { spawn } from "node:child_process";
 import { pbkdf2, pbkdf2Sync } from "node:crypto";
-import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
-import { createServer, get } from "node:http";
+import { createServer, get, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import * as internals from "../src/base/interpreter.js";
+import { watchRequests } from "../src/durable/checks/http_requests.js";
 
 /** Collects the first resource of each kind, until the end of the test. */
 function watch(): (kind: string) => internals.Resource {
@@ -24,11 +24,8 @@ function watch(): (kind: string) => internals.Resource {
   return (kind) => resources.get(kind) ?? expect.unreachable(`no resource of the kind ${kind}`);
 }
 
-async function serve(onRequest: () => void): Promise<string> {
-  const server = createServer((_, response) => {
-    onRequest();
-    response.end("ok");
-  });
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener);
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close().closeAllConnections());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -46,7 +43,7 @@ test.each([
 });
 
 test.each([
-  ["immediate", () => new Promise(setImmediate), internals.isScheduled],
+  ["immediate", () => new Promise(setImmediate), (immediate: internals.Resource) => immediate.hasRef?.()],
   ["zlib", () => promisify(gzip)("text"), internals.isCompressing],
 ] as const)("a resource of the kind %s shows whether it is pending", async (kind, start, isPending) => {
   const first = watch();
@@ -83,25 +80,34 @@ test.each([
   await done;
 });
 
-test("an HTTP request shows whether it awaits its response", async () => {
-  const states: unknown[] = [];
-  const url = await serve(() => states.push(internals.awaitsResponse(first("http"))));
-  const first = watch();
-  await new Promise((resolve) => get(url, (response) => response.resume().on("end", resolve)));
-  expect([...states, internals.awaitsResponse(first("http"))]).toEqual([true, false]);
+// Neither reads the response's body.
+const getHead = (url: string) => new Promise((resolve, reject) => get(url, resolve).on("error", reject));
+
+test.each([
+  ["fetch", "a response", fetch],
+  ["fetch", "an error", fetch],
+  ["node:http", "a response", getHead],
+  ["node:http", "an error", getHead],
+])("a request of %s is pending until %s", async (_, ending, send) => {
+  const requests: (() => boolean)[] = [];
+  onTestFinished(watchRequests((isPending) => requests.push(isPending)));
+  const states = () => requests.map((isPending) => isPending());
+  let before: boolean[] = [];
+  const url = await serve((_request, response) => {
+    before = states();
+    if (ending === "an error") response.destroy();
+    else response.end("ok");
+  });
+  const outcome = await send(url).then(() => "a response", () => "an error");
+  expect([before, outcome]).toEqual([[true], ending]);
+  await expect.poll(states).toEqual([false]);
 });
 
-test("fetch announces its request, which shows whether it is pending", async () => {
-  let request = {};
-  const onFetch = (message: unknown) => {
-    ({ request } = message as { request: object });
-  };
-  subscribe(internals.FETCH_CHANNEL, onFetch);
-  onTestFinished(() => void unsubscribe(internals.FETCH_CHANNEL, onFetch));
-  const states: boolean[] = [];
-  await (await fetch(await serve(() => states.push(internals.isFetching(request))))).text();
-  expect([...states, internals.isFetching(request)]).toEqual([true, false]);
-  expect(request).toHaveProperty("aborted", false);
+test("an HTTP request is no crypto job, although its type has the same ending", async () => {
+  const types: string[] = [];
+  const hook = createHook({ init: (_, type) => void types.push(type) }).enable();
+  await getHead(await serve((_, response) => response.end())).finally(() => hook.disable());
+  expect(types.filter((type) => type.endsWith("REQUEST")).map(internals.kindOf)).toEqual([undefined]);
 });
 
 test("an empty context has none of its creator's values, which the creator keeps", () => {

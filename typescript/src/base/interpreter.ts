@@ -1,12 +1,13 @@
 // All that the runtime knows of Node.js beyond its documented API. Each item has a test in
 // tests/interpreter.test.ts or tests/unseen_work.test.ts.
 //
-// Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
-// every promise. So these functions read a few of the resources' fields.
+// Node.js has no public way to ask for a timer's delay, or whether a timer, a zlib job or a crypto job is pending. Its
+// `destroy` hook reports a cleared timer only in a later turn, and makes every `await` three to four times slower while
+// another hook watches promises. So these functions read a few of the resources' fields.
 import { AsyncResource } from "node:async_hooks";
 import { types } from "node:util";
 
-/** What an `init` hook gets, or a request of `fetch`. Each kind has only some of these fields. */
+/** What an `init` hook gets. Each kind has only some of these fields. */
 export interface Resource {
   hasRef?(): boolean;
   _destroyed?: boolean;
@@ -15,29 +16,22 @@ export interface Resource {
   ondone?: unknown;
   run?(...args: unknown[]): unknown;
   buffer?: unknown;
-  req?: { destroyed: boolean; res?: { complete: boolean } | null };
-  completed?: boolean;
-  aborted?: boolean;
 }
-
-/** Announces the requests of `fetch`, which create no resource on a pooled connection. */
-export const FETCH_CHANNEL = "undici:request:create";
 
 /** The kinds of resource whose work is certain to end, by their type names. The first match counts. */
 const KINDS = [
   ["timer", /^Timeout$/],
   ["immediate", /^Immediate$/],
   ["zlib", /^ZLIB$/],
-  ["http", /^HTTPCLIENTREQUEST$/],
   ["request", /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFO|QUERYWRAP|(TCP|PIPE)CONNECTWRAP|PROCESSWRAP)/],
-  ["crypto", /REQUEST$/],
+  ["crypto", /(?<!HTTPCLIENT)REQUEST$/],
 ] as const;
 
 export function kindOf(type: string): (typeof KINDS)[number][0] | undefined {
   return KINDS.find(([, pattern]) => pattern.test(type))?.[0];
 }
 
-/** Whether a timer or an immediate has yet to fire. */
+/** Whether a timer has yet to fire. */
 export function isScheduled(timer: Resource): boolean {
   return timer._destroyed === false;
 }
@@ -64,14 +58,6 @@ export function watchCryptoJob(job: Resource): () => boolean {
   };
   if (start) Reflect.defineProperty(job, "run", { value: run });
   return () => Boolean(job.ondone) || types.isPromise(started);
-}
-
-export function awaitsResponse({ req }: Resource): boolean {
-  return req?.destroyed === false && !req.res?.complete;
-}
-
-export function isFetching(request: Resource): boolean {
-  return request.completed === false && !request.aborted;
 }
 
 /** Reports each later `await` or `then` of a promise. The language makes both read its constructor. */

@@ -61,17 +61,16 @@ export class OutsideWaits {
         this.#addTimer(asyncId, resource);
         break;
       case "immediate":
-        this.#add({ what: "a setImmediate callback", isPending: () => internals.isScheduled(resource) && isReferenced() });
+        this.#add({ what: "a setImmediate callback", isPending: isReferenced });
         break;
       case "zlib":
         this.#add({ what: "a zlib job", isPending: () => internals.isCompressing(resource) });
         break;
-      case "http":
-        this.#add({ what: "an HTTP request", isPending: () => internals.awaitsResponse(resource) });
+      case "request": {
+        const isPending = () => isUncalled() && isReferenced();
+        this.#add({ what: "an I/O request or child process", asyncId, isPending });
         break;
-      case "request":
-        this.#add({ what: "an I/O request or child process", asyncId, isPending: () => isUncalled() && isReferenced() });
-        break;
+      }
       case "crypto": {
         const isAsynchronous = internals.watchCryptoJob(resource);
         this.#add({ what: "a crypto job", asyncId, isPending: () => isUncalled() && isAsynchronous() });
@@ -80,8 +79,8 @@ export class OutsideWaits {
     }
   }
 
-  addFetch(request: Resource): void {
-    this.#add({ what: "an HTTP request", isPending: () => internals.isFetching(request) });
+  addRequest(isPending: () => boolean): void {
+    this.#add({ what: "an HTTP request", isPending });
   }
 
   /** The work that is under way. */

@@ -4,11 +4,10 @@
 // shows: outside work, and the scope of a rejected promise. Both slow down all promises of a Node.js process, so they
 // are enabled only while they are needed.
 import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncId, type HookCallbacks } from "node:async_hooks";
-import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { FETCH_CHANNEL, watchAwaits } from "../../base/interpreter.js";
+import { watchAwaits } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
 import type * as Api from "../../generated/api.js";
-import { REQUEST_CHANNEL } from "../../http/lean.js";
+import { watchRequests } from "../checks/http_requests.js";
 import { OutsideWaits } from "../checks/outside_waits.js";
 import type { Branch, Call, Place } from "../machine/calls.js";
 import { Restarting } from "./restarts.js";
@@ -25,6 +24,7 @@ const storage = new AsyncLocalStorage<Scope | undefined>();
 const errorScopes = new WeakMap<object, Scope>();
 /** The async hook, while scopes are followed. */
 let hook: { disable(): void } | undefined;
+let unwatchRequests = () => {};
 /** Whether the hook has seen a promise. Other runtimes accept a hook, and call it rarely or never. */
 let isHookWorking = false;
 let hasWarnedOfHook = false;
@@ -52,10 +52,6 @@ function onResource(asyncId: number, type: string, trigger: number, resource: ob
   }
 }
 
-function onFetch(message: unknown): void {
-  storage.getStore()?.outsideWaits?.addFetch((message as { request: object }).request);
-}
-
 /** Enables an async hook, and creates a promise, which a working hook sees at once. */
 export function enableHook(callbacks: HookCallbacks): { disable(): void } {
   try {
@@ -73,8 +69,7 @@ function disableIfIdle(): void {
   hook?.disable();
   hook = undefined;
   storage.disable();
-  unsubscribe(FETCH_CHANNEL, onFetch);
-  unsubscribe(REQUEST_CHANNEL, onFetch);
+  unwatchRequests();
 }
 
 /** Keeps scopes following the code, until {@link releaseScopes} is called as often. */
@@ -82,8 +77,7 @@ export function holdScopes(): void {
   holders++;
   if (hook) return;
   hook = enableHook({ init: onResource });
-  subscribe(FETCH_CHANNEL, onFetch);
-  subscribe(REQUEST_CHANNEL, onFetch);
+  unwatchRequests = watchRequests((isPending) => storage.getStore()?.outsideWaits?.addRequest(isPending));
 }
 
 export function releaseScopes(): void {
