@@ -7,7 +7,6 @@ import { text } from "node:stream/consumers";
 import { type Api, type Handle, type Hive, TaskError, type WorkflowContext } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import { usesPromiseHooks } from "../src/base/interpreter.js";
 import { Caller, isInsideTask, shareCaller } from "../src/worker/executing.js";
 import { estimateBytes, KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
@@ -408,21 +407,6 @@ test("kept code is inside a task only while an attempt continues it", async () =
     expect(kept.run(isInsideTask)).toBe(true);
   });
   expect(kept.run(isInsideTask)).toBe(false);
-});
-
-test.runIf(usesPromiseHooks(new AsyncLocalStorage()))("kept code is inside its task after an idle time", async () => {
-  const [message, getStore] = [gate(), vi.spyOn(AsyncLocalStorage.prototype, "getStore")];
-  isInsideTask();
-  const disable = vi.spyOn(getStore.mock.contexts[0] as AsyncLocalStorage<unknown>, "disable");
-  getStore.mockRestore();
-  const pause = async () => ({ adopt: shareCaller(), seen: message.opened.then(isInsideTask) });
-  const kept = await whileExecuting(pause);
-  await expect.poll(() => disable).toHaveBeenCalled();
-  await whileExecuting(async () => {
-    kept.adopt();
-    message.open();
-    expect(await kept.seen).toBe(true);
-  });
 });
 
 test("the oldest entities are dropped at each limit", () => {

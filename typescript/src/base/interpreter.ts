@@ -70,14 +70,6 @@ export function watchAwaits(promise: object, onAwait: () => void): void {
   Reflect.defineProperty(promise, "constructor", { get, configurable: true });
 }
 
-/** The symbols under which a resource has its AsyncLocalStorage values, before Node.js 24 and since. */
-const CONTEXT_SYMBOLS: readonly unknown[] = ["kResourceStore", "context_frame"];
-
-/** Whether the storage keeps promise hooks on while it is enabled, as it does before Node.js 24. */
-export function usesPromiseHooks(storage: object): boolean {
-  return "kResourceStore" in storage;
-}
-
 /** A context without AsyncLocalStorage values, for which no runtime has a public API. Bun imports modules in one. */
 export function emptyContext(): AsyncResource {
   const create = () => new AsyncResource("HIVE_SCOPE", { requireManualDestroy: true });
@@ -87,7 +79,7 @@ export function emptyContext(): AsyncResource {
     return create();
   });
   for (const key of Object.getOwnPropertySymbols(resource)) {
-    if (CONTEXT_SYMBOLS.includes(key.description)) Reflect.set(resource, key, undefined);
+    if (key.description === "context_frame") Reflect.set(resource, key, undefined);
   }
   return resource;
 }

@@ -1,24 +1,13 @@
 // Whether the workers of this process are executing attempts, and whether the running code belongs to one.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { emptyContext, usesPromiseHooks } from "../base/interpreter.js";
-import { captureContext, IDLE_MS } from "../durable/drivers/places.js";
+import { emptyContext } from "../base/interpreter.js";
+import { captureContext } from "../durable/drivers/places.js";
 
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();
 
 let count = 0;
-/** A runtime that needs promise hooks for it slows down all promises, so there it is disabled while idle. */
 const callers = new AsyncLocalStorage<Caller>();
-let idleTimer: NodeJS.Timeout | undefined;
-
-/** No code is inside a task now. A kept entity's promises hold their caller, and the next `run` shows it again. */
-function disableIfIdle(): void {
-  if (count === 0) callers.disable();
-}
-
-function disableLater(): void {
-  idleTimer = idleTimer?.refresh() ?? rootContext.runInAsyncScope(() => setTimeout(disableIfIdle, IDLE_MS).unref());
-}
 
 /** Counts an attempt as executing until {@link end}. An async wrapper would cost each task two more promises. */
 export class Caller {
@@ -36,7 +25,7 @@ export class Caller {
   }
 
   end(): void {
-    if (--count === 0 && usesPromiseHooks(callers)) disableLater();
+    count--;
     this.attempt = undefined; // a shared socket or timer can outlive it
   }
 }

@@ -1,8 +1,8 @@
 // Tells which function, shield, branch or step the running code belongs to.
 //
 // An AsyncLocalStorage carries the scope, so step keys and shields work in every runtime. A hook adds what only Node.js
-// shows: outside work, and the scope of a rejected promise. Both slow down all promises of a Node.js process, so they
-// are enabled only while they are needed.
+// shows: outside work, and the scope of a rejected promise. It slows down all promises of the process, so it is
+// enabled only while workflows run.
 import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncId, type HookCallbacks } from "node:async_hooks";
 import { watchAwaits } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
@@ -68,25 +68,20 @@ function disableIfIdle(): void {
   if (holders > 0) return;
   hook?.disable();
   hook = undefined;
-  storage.disable();
   unwatchRequests();
 }
 
-/** Keeps scopes following the code, until {@link releaseScopes} is called as often. */
-export function holdScopes(): void {
+/** Keeps the hook enabled, until {@link releaseHook} is called as often. */
+function holdHook(): void {
   holders++;
   if (hook) return;
   hook = enableHook({ init: onResource });
   unwatchRequests = watchRequests((isPending) => storage.getStore()?.outsideWaits?.addRequest(isPending));
 }
 
-export function releaseScopes(): void {
-  if (--holders === 0) disableLater();
-}
-
 /** Disables the hook after an idle time. A hook that does not work slows down no promises, so it is left alone. */
-function disableLater(): void {
-  if (!isHookWorking) return;
+function releaseHook(): void {
+  if (--holders > 0 || !isHookWorking) return;
   idleTimer = unscoped(() => idleTimer?.refresh() ?? setTimeout(disableIfIdle, IDLE_MS).unref());
 }
 
@@ -209,7 +204,6 @@ export class Scope implements Place {
   }
 
   run<Value>(code: () => Value): Value {
-    if (holders === 0) disableLater(); // code that has outlived its attempt enables the storage again
     // Use a new context, or the program's `enterWith` would reach the caller, and through it other attempts.
     return captureContext().runInAsyncScope(() => storage.run(this, code));
   }
@@ -269,14 +263,13 @@ export class Activity {
     this.owner = owner;
     this.#hasEnded = false;
     this.follow();
-    this.root.run(() => {}); // enables the storage, if it was disabled meanwhile
   }
 
   /** Begins to track this code's scopes and outside work. */
   follow(): void {
     if (this.isFollowed || this.#hasEnded) return;
     this.isFollowed = true;
-    holdScopes();
+    holdHook();
     if (!isHookWorking) followedWithoutHook.add(this);
   }
 
@@ -285,7 +278,7 @@ export class Activity {
     this.isFollowed = false;
     followedWithoutHook.delete(this);
     this.outsideWaits.clear();
-    releaseScopes();
+    releaseHook();
   }
 
   /** Stops tracking, and logs the unhandled errors, except in a suspended function, whose replay may handle them. */

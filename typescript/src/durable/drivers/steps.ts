@@ -15,7 +15,7 @@ import type { RunStep, StopStep } from "../machine/protocol.js";
 import { stepKeyPrefix } from "../old_runs.js";
 import { type ErrorClass, errorFields, isListed } from "../results/typed_errors.js";
 import { type Thrown, withdrawal } from "../results/values.js";
-import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
+import { captureContext, Scope, type StepTry, unscoped } from "./places.js";
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
 
 const ABANDON_MS = 5000;
@@ -188,14 +188,12 @@ class Step implements StepTry {
     const { run, isUndoable } = this.body;
     const { link } = this.steps;
     const { tries } = link.services;
-    holdScopes();
     return new Promise((resolve) => {
       const end = (outcome: Outcome) => {
         if (this.#isStray) this.steps.noteStray(this.call, false);
         this.isRunning = false;
         this.#isOver = true;
         clearTimeout(this.#abandonTimer);
-        releaseScopes();
         tries?.noteEnded(this);
         resolve(outcome);
       };
