@@ -1,8 +1,8 @@
 // Tells which function, shield, branch or step the running code belongs to.
 //
 // An AsyncLocalStorage carries the scope, so step keys and shields work in every runtime. A hook adds what only Node.js
-// shows: outside work, and the scope of a rejected promise. It slows down all promises of the process, so it is
-// enabled only while workflows run.
+// shows: outside work, and the order of promises. It slows down all promises of the process, so it is enabled only
+// while workflows run.
 import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncId, type HookCallbacks } from "node:async_hooks";
 import { watchAwaits } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
@@ -12,15 +12,15 @@ import { OutsideWaits } from "../checks/outside_waits.js";
 import type { Branch, Call, Place } from "../machine/calls.js";
 import { Restarting } from "./restarts.js";
 
-const SCOPE = Symbol("hive.scope");
 const START = Symbol("hive.start");
 const CONTEXT_TYPE = "HIVE_SCOPE";
 /** How long hooks stay on without use. Switching them for every attempt would cost more than it saves. */
 export const IDLE_MS = 1000;
 
-type Carrier = { [SCOPE]?: Scope; [START]?: number };
+type Carrier = { [START]?: number };
 
 const storage = new AsyncLocalStorage<Scope | undefined>();
+const promiseScopes = new WeakMap<object, Scope>();
 const errorScopes = new WeakMap<object, Scope>();
 /** The async hook, while scopes are followed. */
 let hook: { disable(): void } | undefined;
@@ -45,7 +45,6 @@ function onResource(asyncId: number, type: string, trigger: number, resource: ob
     else if (trigger === backdated.id) lastStart = backdated.start;
     else if (trigger !== lastId) lastStart = trigger;
     lastId = asyncId;
-    (resource as Carrier)[SCOPE] = scope;
     (resource as Carrier)[START] = lastStart;
   } else {
     scope?.outsideWaits?.addResource(asyncId, type, resource);
@@ -124,23 +123,27 @@ export function backdate<Result extends object>(promise: Result, time: number): 
   return promise;
 }
 
-/** The scope in which a promise was created, if that is known. */
+/** The scope that {@link adopt} has given a promise. */
 export function scopeOf(promise: object): Scope | undefined {
-  return (promise as Carrier)[SCOPE];
+  return promiseScopes.get(promise);
 }
 
 /**
- * Remembers the scope of an error that a journal call gives to the function. Without a working hook, that identifies
- * the run when a promise is rejected with the error.
+ * Remembers the scope of an error that a journal call gives to the function. That identifies the run in Bun, which
+ * loses the async context of a rejection that one promise passes on to another.
  */
 export function traceError(error: unknown, activity: Activity): void {
   if (!isHookWorking && error instanceof Error) errorScopes.set(error, activity.scope);
 }
 
-/** Like {@link scopeOf}, but without a working hook the promise gets the scope of the running code, or of its error. */
+/**
+ * Gives a promise the scope of the running code, or of its error, unless it has one. A listener for unhandled
+ * rejections runs in the async context of the rejection.
+ */
 export function adopt(promise: object, error?: unknown): Scope | undefined {
-  if (!isHookWorking) (promise as Carrier)[SCOPE] ??= storage.getStore() ?? errorScopes.get(error as object);
-  return scopeOf(promise);
+  const scope = scopeOf(promise) ?? storage.getStore() ?? errorScopes.get(error as object);
+  if (scope) promiseScopes.set(promise, scope);
+  return scope;
 }
 
 /** Without a working hook, marks a rejected promise as handled once it is awaited. Bun emits no `rejectionHandled`. */
