@@ -136,8 +136,7 @@ describe("a workflow", () => {
   });
 });
 
-// Each of its turns takes milliseconds under Deno 2.5.
-longTest("an endless function fails", { timeout: 300_000 }, async () => {
+longTest("an endless function fails", async () => {
   const endless = workflow("endless", async (_, ctx) => {
     for (;;) await ctx.sleep("tick", "1h");
   });

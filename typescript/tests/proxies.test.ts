@@ -87,6 +87,21 @@ test.each(["HTTPS_PROXY", bun || deno ? "ALL_PROXY" : "HTTP_PROXY"])("HTTPS is t
   expect(proxy.seen).toContain("CONNECT");
 });
 
+test("an abort ends a request whose proxy never opens the tunnel", async () => {
+  const abort = new AbortController();
+  const silent = createServer().on("connect", (_, socket) => {
+    onTestFinished(() => void socket.destroy());
+    abort.abort(new Error("enough"));
+  });
+  await once(silent.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void silent.close());
+  setProxy({ HTTPS_PROXY: `http://127.0.0.1:${(silent.address() as AddressInfo).port}` });
+  const proxied = new Client({ url: `https://127.0.0.1:${await freePorts(1)}`, token: "", logger });
+  const began = performance.now();
+  await expect(proxied.request("GET", "/whoami", { signal: abort.signal })).rejects.toThrow(/^enough$/);
+  expect(performance.now() - began).toBeLessThan(10_000); // the tunnel times out after 15 s
+});
+
 test("a client with tls options connects directly, and says so if that fails", async () => {
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
   setProxy({ HTTPS_PROXY: proxy.url });

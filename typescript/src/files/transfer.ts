@@ -271,8 +271,7 @@ export class Files {
     if (entry.kind !== "file") return;
     const target = await open(path, "wx", entry.is_executable ? 0o777 : 0o666);
     try {
-      // Deno 2.5 cannot write a generator.
-      for await (const piece of this.#pieces(file, entry)) await target.writeFile(piece);
+      await target.writeFile(this.#pieces(file, entry));
     } finally {
       await target.close();
     }

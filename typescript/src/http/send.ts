@@ -129,7 +129,7 @@ export function nodeSender({ tls, proxyEnv }: Partial<Settings> = {}, { isEager 
         : http.request(Object.assign(options, { agent: plain }));
       signal.addEventListener("abort", () => {
         request.destroy(signal.reason as Error);
-        reject(signal.reason); // Deno 2.5 emits no event for a request whose connection was cut
+        reject(signal.reason); // a request emits no error while it waits for a proxy's tunnel
       });
       request.on("error", reject);
       request.on("response", (response) => resolve(incoming(response, isEager)));
