@@ -1,11 +1,11 @@
 // A cached handler's closure counts, and it cannot read what its key leaves out.
 import { Socket } from "node:net";
-import type { Schema, StepOptions } from "hive-orchestration";
-import { expect } from "vitest";
+import { Client, getClient, type Schema, type StepOptions, TaskError } from "hive-orchestration";
+import { expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { appNamed, task } from "./declared.js";
 import { test } from "./run_length.js";
-import { sharedNode, work } from "./scene.js";
+import { newApp, sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();
 const app = appNamed("lab");
@@ -36,6 +36,8 @@ test("the values that a handler holds count", () => {
     (n) => Scale.prototype.apply.bind(new Scale(n)),
     (n) => holding(holding(n)),
     (n) => holding(task("inner", holding(n))),
+    (n) => holding(task("inner", { priority: n }, holding(0))),
+    (n) => holding(client.handle(`task-${n}`)),
     (n) => holding({ in: [new Map([["a", new Set([n])]])] }),
     (n) => holding(new Date(n)),
     (n) => holding(new RegExp(`${n}`)),
@@ -51,6 +53,29 @@ test("the values that a handler holds count", () => {
     expect(policyOf(make(2)), String(make)).toEqual(policyOf(make(2)));
     expect(policyOf(make(2)), String(make)).not.toEqual(policyOf(make(3)));
   }
+});
+
+test("the package's own code does not count", () => {
+  const values = [app, client, client.files, client.handle("task-1"), task("inner"), TaskError, getClient];
+  const policies = () => values.map((value) => policyOf(holding(value)));
+  const before = policies();
+  const { toString: sourceOf } = Function.prototype;
+  const upgrade = vi.spyOn(Function.prototype, "toString").mockImplementation(function (this: object) {
+    const source = sourceOf.call(this);
+    return source === sourceOf.call(holding(0)) || source.includes("[native code]") ? source : `${source} // changed`;
+  });
+  onTestFinished(() => upgrade.mockRestore());
+  expect(policies()).toEqual(before);
+});
+
+test("the state of an app or a client does not count, but that of a namesake class does", async () => {
+  const running = newApp({}, "lab");
+  running.task("other", () => {});
+  await running.start();
+  expect(policyOf(holding(running))).toEqual(policyOf(holding(app)));
+  expect(policyOf(holding(new Client({ url: "http://127.0.0.1:1" })))).toEqual(policyOf(holding(client)));
+  class Worker extends Scale {}
+  expect(policyOf(holding(new Worker(2)))).not.toEqual(policyOf(holding(new Worker(3))));
 });
 
 const settings = { limit: 0, unused: new WeakMap() };

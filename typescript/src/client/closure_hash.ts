@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { EventEmitter } from "node:events";
 import { types } from "node:util";
+import type { TaskRef } from "../base/target.js";
 import { SlotReader } from "./internal_slots.js";
 
 const VALUES_MAX = 100_000;
@@ -16,6 +17,8 @@ const USES_OWNER = /\b(this|super|native code)\b/;
 const LIBRARY_URL = /^(node|ext):|[\\/]node_modules[\\/]/;
 /** The tags of objects whose state lies inside the runtime. */
 const OPAQUE_TAG = /^\[object (Promise|Weak\w+|\w*Generator|.* Iterator|Intl\.\w+|Blob|File|KeyObject|CryptoKey)\]$/;
+/** The classes of this package whose state differs between processes and releases. */
+const STATEFUL_CLASSES = new Set(["Client", "Connection", "Files", "Hive", "TaskFunction", "Worker"]);
 
 interface Scope {
   description: string;
@@ -118,14 +121,19 @@ class ClosureHasher {
     if (types.isAnyArrayBuffer(value)) return [new Uint8Array(value)];
     if (types.isArrayBufferView(value)) return [createHash("sha256").update(value).digest("hex")];
     const maker = Object.getPrototypeOf(value)?.constructor;
+    if (STATEFUL_CLASSES.has(maker?.name) && this.#isOwn(this.#urlOf(maker))) return this.#partsOfStateful(value);
     const hidden = maker && maker.name !== "Object" ? [maker, ...this.slots.read(value, VALUE_SLOTS)] : [];
     return [...hidden, ...propertiesOf(value, Reflect.ownKeys(value))];
   }
 
-  #partsOfFunction(value: object): unknown[] {
-    // A task function also holds its app and client, whose state differs between processes.
-    if ("type" in value && "handler" in value)
-      return [value.type, this.hashTask(value.handler, Object(value).config?.input)];
+  /** Only a task function holds anything that can change a result. */
+  #partsOfStateful(value: object): unknown[] {
+    if (!("handler" in value)) return [value.constructor.name];
+    const { type, handler, options, config } = value as TaskRef;
+    return [type, options, this.hashTask(handler, config.input), config.output];
+  }
+
+  #partsOfFunction(value: { name: string }): unknown[] {
     const source = Function.prototype.toString.call(value).replaceAll("\r\n", "\n");
     const slots = new Map(this.slots.read(value, [SCOPES, LOCATION, ...VALUE_SLOTS]));
     const held = [...slots].filter(([name]) => name !== SCOPES && name !== LOCATION);
@@ -135,7 +143,8 @@ class ClosureHasher {
     const scopes = all.filter(({ description }) => description !== "Global");
     const url = slots.has(LOCATION) ? this.slots.urlOf(slots.get(LOCATION)) : "";
     this.#handlerUrl ??= url;
-    if (url === this.#handlerUrl || !this.#isLibrary(url)) {
+    if (this.#isOwn(url)) return [value.name]; // or every upgrade of this package would empty the cache
+    if (url === this.#handlerUrl || !LIBRARY_URL.test(url)) {
       const statics = [Object.getPrototypeOf(value), ...propertiesOf(value, Object.keys(value))];
       return [source, ...held, ...statics, ...this.#hashVariables(source, scopes)];
     }
@@ -156,11 +165,16 @@ class ClosureHasher {
     return `${name} ${hash}`;
   }
 
-  /** This package is one even if it is only linked into node_modules. */
-  #isLibrary(url: string): boolean {
-    ownUrl ??= this.slots.urlOf(this.slots.read(closureHashOf, [LOCATION])[0]?.[1]);
+  #urlOf(code: object): string {
+    const [[, location] = []] = this.slots.read(code, [LOCATION]).filter(([name]) => name === LOCATION);
+    return location ? this.slots.urlOf(location) : "";
+  }
+
+  /** Whether a file belongs to this package. In a bundle, none does. */
+  #isOwn(url: string): boolean {
+    ownUrl ??= this.#urlOf(closureHashOf);
     const [, folder] = /^(.+)client.closure_hash\.js$/.exec(ownUrl) ?? [];
-    return LIBRARY_URL.test(url) || (folder !== undefined && url.startsWith(folder));
+    return folder !== undefined && url.startsWith(folder);
   }
 }
 
