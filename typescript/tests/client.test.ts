@@ -300,7 +300,7 @@ test("a step can follow another to its worker", async () => {
 test("plan files are run, stored as definitions, and scheduled", async () => {
   const file = join(temporaryFolder(), "plan.yaml");
   const text = `name: stored\nparams: {n: {type: integer}}\nresult: $\{{ params.n + 1 }}\nsteps: [{name: a}]\n`;
-  writeFileSync(file, `edition: 2028\n${text}`);
+  writeFileSync(file, text);
   expect(await (await client.submitPlanFile(file, { params: { n: 2n ** 60n } })).result()).toBe(2n ** 60n + 1n);
   expect((await client.definePlan({ file })).definition?.version).toBe(1);
   const run = await client.runDefinition("stored@1", { params: { n: 1 } });

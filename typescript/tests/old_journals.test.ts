@@ -1,4 +1,4 @@
-// Runs that began under edition 2027, or outside an app, continue in an app or say why they cannot.
+// Runs that began with the older rules of 1.4.0, or outside an app, continue in an app or say why they cannot.
 // Release 1.4.0 has recorded old_journals.json. Only a journal from outside an app has `is_guarded: false`.
 import { readFileSync } from "node:fs";
 import type { Api, WorkflowContext } from "hive-orchestration";

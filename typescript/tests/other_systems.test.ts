@@ -61,7 +61,7 @@ test("a token file and a plan file may be UTF-16, as Windows PowerShell writes t
   const { secret } = await client.request<{ secret: string }>("POST", "/tokens", { body });
   const app = new Client({ url: server.url, tokenFile: write("token", secret) });
   expect(await app.request("GET", "/whoami")).toMatchObject({ name: "token app" });
-  const text = "edition: 2028\r\nname: größe\r\nsteps:\r\n  - {name: one, type: nobody}";
+  const text = "name: größe\r\nsteps:\r\n  - {name: one, type: nobody}";
   await app.submitPlanFile(write("plan.yaml", text));
 });
 

@@ -182,7 +182,7 @@ test("a rerun takes other parameters, and can keep its approvals", async () => {
   await work([double]);
   const ship = `{name: ship, needs: ok, type: plain, payload: "${template("params.v")}"}`;
   const ok = "{name: ok, wait: {approval: {prompt: Ship}}}";
-  const text = `{edition: 2028, params: {v: {default: 1}}, steps: [${ok}, ${ship}]}`;
+  const text = `{params: {v: {default: 1}}, steps: [${ok}, ${ship}]}`;
   const first = await client.submitPlanFile({ name: "ship.yaml", text });
   await expect.poll(() => first.approve("ok")).toBeUndefined();
   expect(await first.result({ step: "ship" })).toBe(2);

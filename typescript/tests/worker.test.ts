@@ -58,7 +58,7 @@ test("a short attempt has the run time that its worker measured", async () => {
   const { schedule } = await client.getSchedule("brief");
   expect(schedule?.status?.last_finished?.duration_ms).toBeGreaterThanOrEqual(3);
 
-  const text = "{edition: 2028, name: brief, steps: [{name: a, type: brief}]}";
+  const text = "{name: brief, steps: [{name: a, type: brief}]}";
   await client.definePlan({ file: { name: "brief.yaml", text } });
   await (await client.runDefinition("brief")).result();
   const { runs } = await client.request<Api.ListDefinitionRunsResponse>("GET", "/definitions/brief/runs", {
@@ -182,7 +182,7 @@ test("retries, schedules, definitions and calls warn of a request that no worker
   warnings.length = 0;
   await handle.retry();
   await client.setSchedule("unheld", { every: "24h" }, { task: needing(2) });
-  const text = "edition: 2028\nname: unheld\nsteps: [{name: big, run: 'true', resources: {fpgas: 3}}]";
+  const text = "name: unheld\nsteps: [{name: big, run: 'true', resources: {fpgas: 3}}]";
   await client.definePlan({ file: { name: "unheld.yaml", text } });
   const caller = workflow("caller", (_, ctx) => ctx.call(needing(4)));
   await work([caller]);

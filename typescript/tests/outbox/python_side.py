@@ -6,7 +6,7 @@ import sys
 import psycopg
 from hive_orchestration import Hive, outbox
 
-app = Hive("python", edition=2028)
+app = Hive("python")
 
 
 @app.task

@@ -5,8 +5,8 @@ import sys
 
 from hive_orchestration import Hive
 
-app = Hive("mixed", edition=2028)
-sender = Hive("mixed", edition=2028)
+app = Hive("mixed")
+sender = Hive("mixed")
 
 
 @app.task
