@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from "node:net";
 import { pipeline } from "node:stream";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
-import { Client } from "hive-orchestration";
+import { Client, type ClientOptions } from "hive-orchestration";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { childEnv, collect, freePorts, newApp, pathOf, sharedNode } from "./scene.js";
 
@@ -65,24 +65,24 @@ test("an app's client and worker both use the proxy", async () => {
   expect(await roundTrip(`http://127.0.0.1:${closed}`, proxy.url)).toBe("task.completed hello Ada\n");
 });
 
-/** Sets these proxy variables, and no others, until the end of the test. */
-function setProxy(variables: Record<string, string>): void {
-  onTestFinished(() => void vi.unstubAllEnvs());
+/** A client that has read these proxy variables, and no others. They must not stay, or `forward` would use them. */
+function clientWith(variables: Record<string, string>, options: ClientOptions): Client {
   for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) vi.stubEnv(name, undefined);
   for (const [name, value] of Object.entries({ NODE_USE_ENV_PROXY: "1", ...variables })) vi.stubEnv(name, value);
+  const made = new Client({ token: "", logger, ...options });
+  vi.unstubAllEnvs();
+  return made;
 }
 
 test("a plain client submits and reads through the proxy", async () => {
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
-  setProxy({ http_proxy: proxy.url });
-  const handle = await new Client({ url: `http://127.0.0.1:${closed}`, token: "", logger }).submit("mail");
+  const handle = await clientWith({ http_proxy: proxy.url }, { url: `http://127.0.0.1:${closed}` }).submit("mail");
   expect((await handle.get()).spec.type).toBe("mail");
 });
 
 test.each(["HTTPS_PROXY", bun || deno ? "ALL_PROXY" : "HTTP_PROXY"])("HTTPS is tunneled through %s", async (name) => {
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
-  setProxy({ [name]: proxy.url });
-  const proxied = new Client({ url: `https://127.0.0.1:${closed}`, token: "", logger });
+  const proxied = clientWith({ [name]: proxy.url }, { url: `https://127.0.0.1:${closed}` });
   await expect(proxied.request("POST", "/events")).rejects.toThrow(); // the node speaks no TLS
   expect(proxy.seen).toContain("CONNECT");
 });
@@ -95,8 +95,8 @@ test("an abort ends a request whose proxy never opens the tunnel", async () => {
   });
   await once(silent.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void silent.close());
-  setProxy({ HTTPS_PROXY: `http://127.0.0.1:${(silent.address() as AddressInfo).port}` });
-  const proxied = new Client({ url: `https://127.0.0.1:${await freePorts(1)}`, token: "", logger });
+  const HTTPS_PROXY = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  const proxied = clientWith({ HTTPS_PROXY }, { url: `https://127.0.0.1:${await freePorts(1)}` });
   const began = performance.now();
   await expect(proxied.request("GET", "/whoami", { signal: abort.signal })).rejects.toThrow(/^enough$/);
   expect(performance.now() - began).toBeLessThan(10_000); // the tunnel times out after 15 s
@@ -104,9 +104,9 @@ test("an abort ends a request whose proxy never opens the tunnel", async () => {
 
 test("a client with tls options connects directly, and says so if that fails", async () => {
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
-  setProxy({ HTTPS_PROXY: proxy.url });
-  const options = { url: `https://127.0.0.1:${closed}`, tls: { serverName: "node" }, token: "", logger, timeout: 100 };
-  await expect(new Client(options).submit("mail")).rejects.toThrow("tried directly, as tls options bypass");
+  const options = { url: `https://127.0.0.1:${closed}`, tls: { serverName: "node" }, timeout: 100 };
+  const direct = clientWith({ HTTPS_PROXY: proxy.url }, options);
+  await expect(direct.submit("mail")).rejects.toThrow("tried directly, as tls options bypass");
   expect(proxy.seen).toEqual([]);
 });
 
