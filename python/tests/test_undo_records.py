@@ -86,8 +86,8 @@ def test_a_changed_open_block_parks_the_run_until_the_code_is_restored(scene, ch
     worker = scene.work()
     handle.cancel()
     parking = scene.wait_parked(handle)
-    assert (problem in parking, "900" in parking, "900" in message) == (True, False, "cents" in change)
-    assert message in parking + scene.log(handle)
+    assert (problem in parking, "900" in parking, "900" in message) == (True, False, False)
+    assert message in parking
     stop(worker)
     deploy(scene, by_keyword=True)
     scene.work()

@@ -98,16 +98,7 @@ class DurableCalls:
 
         Objects other than plain lists and dicts are shared with the step. The worker warns if the step modifies one.
 
-        **Arguments in the journal.** The journal shows up to 1 KiB of the arguments, and cuts long texts, long lists
-        and deep levels. It leaves out private and excluded fields, and those with ``repr=False``. Bytes and other
-        objects appear as their type, as in ``<SecretStr>``. If a replay finds other arguments, the task's log and a
-        rehearsal show both versions, but the run's message, events and webhooks do not.
-
-        The journal masks a parameter, field or key whose name has the word ``key``, ``token``, ``secret``,
-        ``password``, ``passphrase``, ``pwd``, ``credential``, ``cookie`` or ``authorization``. It masks the value
-        after such a word too, as in ``["--password", value]``. Positional arguments are masked if their real names
-        are unknown: in ``*args``, after an argument that is a function, or for a decorated function that has a
-        secret parameter.
+        **Arguments in the journal.** The journal stores only a digest of the arguments, and never their values.
 
         **Exceptions in raises.** The worker rebuilds a listed exception without calling its constructor. Reading a
         field that was not JSON raises AttributeError. Tuples become lists, and the keys of dicts become strings. A

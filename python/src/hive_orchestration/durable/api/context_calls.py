@@ -62,7 +62,6 @@ from .children import checked_options, child_of, definition_outcome
 from .direct import DirectCalls
 from .handles import all_values, winner_of
 from .messages import Receiver, reply_outcome, sent_outcome
-from .shown_arguments import shown_arguments
 from .step_options import StepOptions, misfit_of
 from .undo import Compensation, Undo, Undos
 
@@ -153,7 +152,6 @@ class ContextCalls:
         call = Call(STEP, name, self.caller.fingerprint(args, kwargs), mismatch=mismatch, tries_max=tries_max)
         if not self.caller.begin(driver, call, spellings_of(replayer, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
-        call.arguments = shown_arguments(function, args, kwargs)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
         body = Body(replayer, call, function, args, kwargs, codec, options, is_exposed, turns)

@@ -26,7 +26,6 @@ from ..machine.protocol import Phase
 from ..machine.undo_blocks import Block
 from ..outcomes import Suspended
 from .caller import Caller, spellings_of
-from .shown_arguments import shown_arguments
 
 _COMPARED_MAX = 20  # so that entering a block takes constant time
 
@@ -49,13 +48,11 @@ class Compensation:
         self._fingerprint = fingerprint(args, kwargs)
         self._first_parts = self._parts()
 
-    def identify(self, replayer: Replayer) -> tuple[Block, Any]:
-        """What the journal records of the block, and the arguments to show. They count alike by position and by
-        keyword."""
+    def identify(self, replayer: Replayer) -> Block:
+        """What the journal records of the block. Its arguments count alike by position and by keyword."""
         function, (args, kwargs) = self._function, self._arguments
         spelling = next(spellings_of(replayer, function, args, kwargs), None) if kwargs else None
-        block = Block.of(self.name, digest(spelling or replayer.fingerprint(args, kwargs), 0))
-        return block, shown_arguments(function, args, kwargs)
+        return Block.of(self.name, digest(spelling or replayer.fingerprint(args, kwargs), 0))
 
     def has_other_arguments(self) -> bool:
         """Whether the block has modified the undo's arguments."""
@@ -106,7 +103,7 @@ class Undos:
         self.replayer.check_call(f"undo {name!r}")
         scope = Scope(self.replayer.context, is_undoable=True)
         policy = self.replayer.policy
-        identity = undo.identify(self.replayer) if policy.has_digests else None
+        block = undo.identify(self.replayer) if policy.has_digests else None
         with self.replayer as machine:
             latest = itertools.islice(reversed(self._open.values()), _COMPARED_MAX)
             if any(earlier.has_become(undo) for earlier, _ in latest):
@@ -115,9 +112,9 @@ class Undos:
                 )
                 machine.note(USAGE, f"{problem}; pass it as an argument, as in ctx.undo(name, function, item)")
             self._open[scope] = undo, machine.seen_number
-            if identity is not None:
-                self._recorded[scope] = identity[0]
-                machine.enter_block(*identity)
+            if block is not None:
+                self._recorded[scope] = block
+                machine.enter_block(block)
         in_scope.set(scope)
         return scope
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 from ...messages.entries import ASK, CALL, STEP, TIMEOUT, Entry, Key
 
@@ -38,8 +37,6 @@ class Call(Wait):
     """The delivered result."""
     is_withdrawn = False
     """Whether the function has canceled the call."""
-    arguments: Any = None
-    """For a step: a short JSON form of its arguments, for people to read. None if they stay off the node."""
     undo_after: int | None = None
     """For the call of an undo: the highest number that the function had received when it entered the block."""
     is_cleanup = False

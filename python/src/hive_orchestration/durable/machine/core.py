@@ -309,9 +309,7 @@ class Machine(MachineState):
             return
         self.findings.append(finding)
         if finding.is_bug:
-            if finding.arguments:
-                self.actions.append(Warn(finding.message))
-            body = {"message": finding.public_message, "is_retryable": False}
+            body = {"message": finding.message, "is_retryable": False}
             self.end("parked" if self.policy.has_node else "failed", body, is_bug=True)
         elif len(self.findings) <= WARNINGS_MAX:
             self.actions.append(Warn(finding.message))

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import json
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from ...messages.entries import SIGNAL, TIMEOUT, Entry, Key
+from ...messages.entries import SIGNAL, TIMEOUT, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, STALL, USAGE, EXCEPTION, RESULT = "outside", "stall", "usage", "exception", "result"
@@ -26,7 +25,6 @@ UNCHANGED_ADVICE = (
     "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"
     " inside steps"
 )
-_SEE_LOG = " (the task's log and a rehearsal show the arguments)"
 
 
 class Finding(NamedTuple):
@@ -35,13 +33,6 @@ class Finding(NamedTuple):
     message: str
     is_bug: bool
     kind: str
-    arguments: str = ""
-    """The part of the message that shows arguments. It must have no more readers than the task's payload."""
-
-    @property
-    def public_message(self) -> str:
-        """The message for the task's status, which events, webhooks and error groups repeat."""
-        return self.message.replace(self.arguments, _SEE_LOG) if self.arguments else self.message
 
 
 def kind_text(kind: str) -> str:
@@ -57,14 +48,3 @@ def named(key: Key) -> str:
 def described(key: Key) -> str:
     """Names an entry, for a message: ``the step charge#2``."""
     return f"the {kind_text(key.kind)} {key}"
-
-
-def difference(entry: Entry, arguments: Any) -> str:
-    """Shows an entry's stored arguments and the new ones, for a message. Either may be missing."""
-    if arguments is None and "arguments" not in entry.fields:
-        return ""
-    old, new = (json.dumps(one, ensure_ascii=False) for one in (entry.fields.get("arguments"), arguments))
-    if old == new:
-        return f" (they differ in a part that is masked or left out of {new})"
-    sides = (("recorded", old), ("now", new))
-    return f" ({'; '.join(f'{side}: {text}' for side, text in sides if text != 'null')})"

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest
 from .calls import Call
-from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described, difference
+from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described
 from .journal_copy import JournalCopy
 from .policy import Owner
 
@@ -173,11 +173,9 @@ class Matcher:
 
     def _by_count(self, own: Key, name: _Namesakes, call: Call) -> int:
         if own.ordinal in name.unasked:
-            if (entry := name.unasked[own.ordinal]).fields.get("digest"):
+            if name.unasked[own.ordinal].fields.get("digest"):
                 self._mismatched.add(own)
-                problem, semicolon, advice = (call.mismatch or _MISMATCH).partition(";")
-                change = difference(entry, call.arguments)
-                self._find(own, ARGUMENTS, f"{described(own)} {problem}{change}{semicolon}{advice}", change)
+                self._find(own, ARGUMENTS, f"{described(own)} {call.mismatch or _MISMATCH}")
             return own.ordinal
         if own.ordinal not in name.used or not name.unasked:
             return name.new_count(own.ordinal)
@@ -187,7 +185,7 @@ class Matcher:
         self._find(lowest, AMBIGUOUS, f"the code has changed: {problem}; {_RENAME_ADVICE}")
         return lowest.ordinal
 
-    def _find(self, key: Key, kind: str, message: str, arguments: str = "") -> None:
+    def _find(self, key: Key, kind: str, message: str) -> None:
         """Reports a finding, but only the first of its kind for each name, because every replay finds them again."""
         if (key.kind, key.name, kind) in self._told:
             return
@@ -200,4 +198,4 @@ class Matcher:
             message += "; a field's changed default, a default_factory and a new keyword count as differences too"
         elif not is_bug:
             message += f" (the call gets the recorded result; {_STRICT_ADVICE})"
-        self._owner.found(Finding(message, is_bug, kind, arguments))
+        self._owner.found(Finding(message, is_bug, kind))

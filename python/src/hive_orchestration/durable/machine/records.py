@@ -35,10 +35,6 @@ class Records:
         self, record: dict[str, Any], call: Call | None, update: Update | None, *, is_quiet: bool, details: bytes = b""
     ) -> int:
         """Completes and sends a record. Returns the id of its :class:`Send`."""
-        if call is not None and call.arguments is not None:
-            entry = self._journal.open.get(call.key)
-            if entry is None or entry.fields.get("digest", call.digest) != call.digest:
-                record["arguments"] = call.arguments  # the entry keeps them until a try has other ones
         is_quiet = is_quiet or self._expects_news
         if is_quiet:
             record["is_quiet"] = True

@@ -6,16 +6,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from ...messages.entries import COMPLETED, STEP, Entry, Key, derived_name
-from .findings import UNASKED, UNCHANGED_ADVICE, Finding, difference
+from ...messages.entries import COMPLETED, STEP, Key, derived_name
+from .findings import UNASKED, UNCHANGED_ADVICE, Finding
 from .journal_copy import JournalCopy
 from .policy import Policy
 
 _PREFIX = "ctx.undo:"
-_ADVICE = (
-    "restore the block, or guard the change with ctx.changed; to go on with the undos of the new code instead, use"
-    ' on_change="warn" until these runs have woken'
-)
+_ADVICE = "restore the block, or guard the change with ctx.changed"
 
 
 class Block(NamedTuple):
@@ -41,7 +38,7 @@ class UndoBlocks:
 
     def __init__(self, journal: JournalCopy, *, are_compared: bool) -> None:
         self._ordinals: defaultdict[str, int] = defaultdict(int)
-        self._memos: dict[Block, Entry] = {}
+        self._recorded: dict[Block, int] = {}
         closed = {entry.number: entry for entry in journal.closed.values()}
         self._gaps = max(journal.last_number, journal.known_number) - len(closed)
         for place, number in enumerate(sorted(closed), 1):
@@ -53,25 +50,24 @@ class UndoBlocks:
                 continue
             block, value = Block(memo.key.name, memo.fields.get("digest", "")), memo.fields["value"]
             if value["open"] and number - place <= value.get("gaps", 0):
-                self._memos[block] = memo
+                self._recorded[block] = value["open"]
             else:
-                self._memos.pop(block, None)
-        self._recorded = {block: memo.fields["value"]["open"] for block, memo in self._memos.items()}
+                self._recorded.pop(block, None)
         self._owed = dict(self._recorded) if are_compared else {}  # empty once the code is judged
         self._open: defaultdict[Block, int] = defaultdict(int)
-        self.unsent: dict[Block, Any] = dict.fromkeys(self._recorded)
-        """The blocks whose count may differ from the recorded one, with their arguments."""
+        self.unsent: dict[Block, None] = dict.fromkeys(self._recorded)
+        """The blocks whose count may differ from the recorded one."""
 
-    def enter(self, block: Block, arguments: Any) -> None:
-        """Notes that the function has entered a block. ``arguments``: as in :attr:`Call.arguments`."""
+    def enter(self, block: Block) -> None:
+        """Notes that the function has entered a block."""
         self._open[block] += 1
-        self.unsent[block] = arguments
+        self.unsent[block] = None
 
     def leave(self, block: Block, *, is_past: bool) -> None:
         """Notes that a block has ended. ``is_past``: an earlier attempt has gone on from here, and so would have
         recorded that end if its code had had it."""
         self._open[block] -= 1
-        self.unsent.setdefault(block, None)
+        self.unsent[block] = None
         if block in self._owed and not is_past:
             self._owed[block] -= 1
         if not self._open[block]:
@@ -92,19 +88,17 @@ class UndoBlocks:
         if block is None:
             return None
         undo = f"ctx.undo({block.name[len(_PREFIX) :]!r})"
-        others = [other for other in self.unsent if other.name == block.name and other not in self._recorded]
-        if not others:
+        if not any(other.name == block.name and other not in self._recorded for other in self.unsent):
             problem = f"the run is inside {undo}, but this code lacks or has left it"
             return policy.finding(UNASKED, f"the code has changed: {problem}; {_ADVICE}")
-        change = difference(self._memos[block], self.unsent[others[0]])
-        message = f"{undo} was entered with other arguments{change}; {UNCHANGED_ADVICE}; otherwise {_ADVICE}"
-        return policy.finding(UNASKED, message)._replace(arguments=change)
+        message = f"{undo} was entered with other arguments; {UNCHANGED_ADVICE}; otherwise {_ADVICE}"
+        return policy.finding(UNASKED, message)
 
     def take_records(self, *, is_threaded: bool) -> Iterator[dict[str, Any]]:
         """The memos that bring the journal up to date. Threads reach their blocks in no fixed order, so with threads
         no block counts as open."""
         unsent, self.unsent = self.unsent, {}
-        for block, arguments in unsent.items():
+        for block in unsent:
             count = 0 if is_threaded else self._open.get(block, 0)
             before = self._recorded.pop(block, 0)
             if count:
@@ -114,5 +108,4 @@ class UndoBlocks:
             self._ordinals[block.name] += 1
             key = Key(STEP, block.name, self._ordinals[block.name])
             step = {"outcome": COMPLETED, "value": {"open": count, **({"gaps": self._gaps} if self._gaps else {})}}
-            shown = {"arguments": arguments} if count and arguments else {}
-            yield {"key": key.json(), "step": step, "digest": block.digest, "is_marker": True, "is_memo": True, **shown}
+            yield {"key": key.json(), "step": step, "digest": block.digest, "is_marker": True, "is_memo": True}
