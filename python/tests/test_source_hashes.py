@@ -1,7 +1,10 @@
 """The source of a cached step's function is a part of its key."""
 
 import functools
+import os
 import runpy
+import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -197,3 +200,38 @@ def test_a_cached_function_outside_a_plan_names_the_remedy(load):
         assert function.with_options(cache=False).submit().result(20) == 20
         with pytest.raises(TaskFailedError, match=remedy):
             caller.submit().result(20)
+
+
+WITH_SETS = """
+from hive_orchestration import Hive
+app = Hive("shop")
+errors = [type(f"Error{number}", (Exception,), {}) for number in range(20)]
+limits = {"x:" + "k" * 999, *"abcdef"}
+
+@app.task(retry_on=set(errors[:10]), no_retry_on=KeyError, cron="0 3 * * *", required_capabilities=set("abcdef"))
+def helper(): ...
+
+@app.workflow(on_change="fail", keep_limits=False, no_retry_on=frozenset(errors[10:]), limits=limits)
+def flow(ctx): ...
+
+merged = helper.with_options(required_capabilities=set("uvwxyz"))
+
+@app.task(cache=True)
+def cached():
+    return helper, flow, merged
+
+plan = app.plan("sets")
+plan.call(cached)
+print(plan.document()["steps"][0]["task"]["cache"]["source_hash"])
+"""
+
+
+def test_the_hash_of_a_function_that_names_others_is_the_same_in_every_process(tmp_path):
+    (program := tmp_path / "program.py").write_text(WITH_SETS, encoding="utf-8")
+
+    def printed(seed):
+        variables = {**os.environ, "PYTHONHASHSEED": seed, "PYTHONPATH": str(Path(__file__).parents[1] / "src")}
+        return subprocess.check_output([sys.executable, program], env=variables, text=True)
+
+    [only] = set(map(printed, "123"))
+    assert only.startswith("closure:")

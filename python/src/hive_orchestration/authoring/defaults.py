@@ -114,7 +114,9 @@ def _merged(name: str, declared: Any, given: Any) -> Any:
 
 
 def _long_form(name: str, value: Any) -> Any:
-    """The mapping that a shorthand stands for."""
+    """The mapping that a shorthand stands for, or the list that a set does."""
+    if isinstance(value, (set, frozenset)):  # cache keys hash the merged list
+        return sorted(value, key=str)
     if name == "unique" and value and isinstance(value, str):
         return {"key": value}
     if name == "cache" and value is True:

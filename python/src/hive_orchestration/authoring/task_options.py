@@ -26,7 +26,9 @@ class UnknownOptionError(InvalidArgumentError, TypeError):
 
 
 def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The options of the task or step, and those that the worker applies. Raises InvalidArgumentError."""
+    """The options of the task or step, and those that the worker applies. Raises InvalidArgumentError.
+
+    Cache keys hash both, so nothing in them may be in the order of a set."""
     for name in sorted(options.keys() - _KNOWN):
         refuse_removed([name])
         similar = difflib.get_close_matches(name, _KNOWN, n=1, cutoff=0.5)
@@ -39,7 +41,7 @@ def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str,
         of_task["items"] = list(of_task["items"])
     for name in of_task.keys() & _KEY_OPTIONS:  # Other texts are translated for each call, but a key must not change.
         of_task[name] = str(of_task[name]) if is_lazy_text(of_task[name]) else of_task[name]
-    of_worker = {name: options[name] for name in options.keys() & _WORKER_OPTIONS}
+    of_worker = {name: value for name, value in options.items() if name in _WORKER_OPTIONS}
     for name in of_worker.keys() & _EXCEPTION_OPTIONS:
         of_worker[name] = _exception_types(of_worker[name], name)
     return of_task, of_worker
@@ -49,4 +51,4 @@ def _exception_types(given: Any, field: str) -> tuple[type[BaseException], ...]:
     kinds = tuple(given) if isinstance(given, (list, tuple, set, frozenset)) else (given,)
     if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
         raise InvalidArgumentError(f"must be exception types, got {given!r}", field=field)
-    return kinds
+    return tuple(sorted(kinds, key=repr)) if isinstance(given, (set, frozenset)) else kinds

@@ -318,7 +318,7 @@ def _names(names: Sequence[Any], field: str) -> Sequence[Any]:
         raise InvalidArgumentError(
             f"must be a list, not the string {names!r}", field=field, next_step=f"write [{names!r}]"
         )
-    return list(names)
+    return sorted(names, key=str) if isinstance(names, (set, frozenset)) else list(names)
 
 
 class _Keys:
