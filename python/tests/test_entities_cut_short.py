@@ -98,7 +98,7 @@ def test_a_batch_in_a_branch_that_has_lost_a_race_is_logged(scene, race):
         handled = asyncio.ensure_future(collect("handled"))
         await ctx.first(collect("won"), ctx.signal("never"))
         if race == "wait":
-            members = [asyncio.ensure_future(one) for one in (collect("lost"), ctx.signal("stop"))]
+            members = [asyncio.create_task(one) for one in (collect("lost"), ctx.signal("stop"))]
             await asyncio.wait(members, return_when=asyncio.FIRST_COMPLETED)
         else:
             await ctx.first(collect("lost"), ctx.signal("stop"))

@@ -10,14 +10,8 @@ from durable_scene import Scene, scene  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import Client
-from hive_orchestration.durable.checks import outside
 
 # ruff: noqa: F811 - the fixture is imported
-
-
-@pytest.fixture(autouse=True)
-def patient(monkeypatch):
-    monkeypatch.setattr(outside, "_ORDER_WAIT_SECONDS", 3600)
 
 
 def held_payout(scene):

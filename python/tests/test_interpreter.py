@@ -1,28 +1,22 @@
 """The internals in base/interpreter.py. Most of its functions would only go blind if one disappeared."""
 
 import asyncio
-import contextlib
-import contextvars
 import ctypes
 import functools
 import gc
 import json
 import re
-import socket
 import subprocess
 import sys
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
-from types import SimpleNamespace
 
 import anyio
 import pytest
 
 from hive_orchestration.base import awaiters, compatibility, interpreter
 
-HOUR = 3600
-variable = contextvars.ContextVar("variable")
 
 
 def on_standard_loop(test):
@@ -54,14 +48,12 @@ async def waiting(awaitable):
 
 @on_standard_loop
 async def test_a_task_shows_what_it_awaits_and_a_future_who_awaits_it():
-    variable.set("set")
     future = asyncio.Future()
     gathered = asyncio.gather(future)
     task = await waiting(gathered)
     assert list(awaiters.awaited_by(task)) == [gathered, future]
-    creator = asyncio.current_task()  # since Python 3.14, gather remembers it
+    creator = asyncio.current_task()  # gather remembers it
     assert awaiters.chain_of(future, only_owners=True, end=creator) == [future, gathered, task]
-    assert awaiters.variables_of(task)[variable] == "set"
     assert [interpreter.is_loop_main(one) for one in (asyncio.current_task(), task)] == [True, False]
 
 
@@ -76,7 +68,7 @@ async def test_wait_and_shield_only_observe():
 
 @on_standard_loop
 async def test_a_task_group_shows_its_host():
-    for new_group in filter(None, (anyio.create_task_group, getattr(asyncio, "TaskGroup", None))):
+    for new_group in (anyio.create_task_group, asyncio.TaskGroup):
         async with new_group() as group:
             assert compatibility.host_of(group) is asyncio.current_task()
 
@@ -100,34 +92,6 @@ async def test_only_a_task_that_may_be_dropped_is_collected_silently():
     assert complaints == ["other"]
 
 
-async def first_completed(future):
-    await next(iter(asyncio.as_completed([future], timeout=HOUR)))
-
-
-@pytest.mark.parametrize(
-    ("wait", "is_timeout"),
-    [
-        (lambda future: asyncio.wait([future], timeout=HOUR), True),
-        (lambda future: asyncio.wait_for(future, HOUR), True),
-        (first_completed, True),
-        (lambda _: asyncio.sleep(HOUR), False),
-    ],
-)
-@on_standard_loop
-async def test_the_loop_shows_its_timers_and_which_are_timeouts(wait, is_timeout):
-    await waiting(wait(asyncio.Future()))
-    ((_, callback, _, _),) = interpreter.handles_of(asyncio.get_running_loop(), are_timers=True)
-    assert interpreter.is_timeout(callback) == is_timeout
-
-
-@on_standard_loop
-async def test_the_loop_shows_what_is_ready():
-    loop, variables = interpreter.thread_loop(), contextvars.Context()
-    handle = loop.call_soon(int, 1, context=variables)
-    assert interpreter.handles_of(loop, are_timers=False) == [(handle, int, (1,), variables)]
-    assert callable(interpreter.swap_current_task)
-
-
 @on_standard_loop
 async def test_a_thread_job_differs_from_other_futures():
     assert [interpreter.is_thread_job(one) for one in (asyncio.wrap_future(Future()), asyncio.Future())] == [
@@ -144,82 +108,15 @@ async def test_a_frame_shows_a_call_on_one_of_anyios_threads():
 
 
 @on_standard_loop
-async def test_frames_lead_through_async_generators():
-    async def items():
-        yield await asyncio.Queue().get()
+async def test_a_running_coroutine_shows_only_its_outermost_frame():
+    async def look():
+        return list(map(interpreter.function_of, interpreter.frames_of(asyncio.current_task())))
 
-    frames = interpreter.frames_of(await waiting(items().__anext__()), enters_generators=True)
-    assert list(map(interpreter.module_of, frames)) == [__name__, __name__, "asyncio.queues"]
-
-
-@on_standard_loop
-async def test_a_running_coroutine_is_not_asked_what_it_awaits():
-    own = asyncio.current_task().get_coro()
-    without_link = SimpleNamespace(cr_running=own.cr_running, cr_frame=own.cr_frame)
-    assert list(interpreter.frames_of(SimpleNamespace(get_coro=lambda: without_link))) == [own.cr_frame]
+    assert await look() == ["test_a_running_coroutine_shows_only_its_outermost_frame"]
 
 
-@on_standard_loop
-async def test_only_the_programs_own_ensure_future_is_told():
-    class Told(asyncio.Future):
-        pass
-
-    told, ensured = [], Told()
-    interpreter.on_ensure_future(Told, told.append)
-    asyncio.gather(Told())
-    asyncio.ensure_future(ensured).cancel()
-    assert told == [ensured]
-
-
-@on_standard_loop
-async def test_asyncio_looks_methods_up_by_name():
-    inner, calls = await waiting(asyncio.Future()), []
-    outer = await waiting(inner)
-    interpreter.override(inner, cancel=lambda msg=None: calls.append(msg))
-    outer.cancel("why")
-    interpreter.override(inner, cancel=None)
-    assert calls == ["why"]
-
-
-@on_standard_loop
-async def test_the_first_callback_of_a_task_shows_that_task():
-    task = asyncio.create_task(asyncio.sleep(0))
-    ((_, callback, _, _),) = interpreter.handles_of(task.get_loop(), are_timers=False)
-    assert interpreter.bound_to(callback) is task
-
-
-@on_standard_loop
-async def test_frames_tell_locks_and_queues_from_io():
-    async def kind_of(wait):
-        task = await waiting(wait)
-        while interpreter.waiter_of(task) is None:
-            await asyncio.sleep(0)
-        *_, frame = interpreter.frames_of(task)
-        task.cancel()
-        await asyncio.wait([task])
-        return compatibility.is_in_synchronization(frame), interpreter.is_in_asyncio_io(frame)
-
-    for wait in (asyncio.Event().wait, asyncio.Queue().get, anyio.Semaphore(0).acquire):
-        assert await kind_of(wait()) == (True, False)
-    ours, theirs = socket.socketpair()
-    with ours, theirs:
-        ours.setblocking(False)
-        assert await kind_of(asyncio.get_running_loop().sock_recv(ours, 1)) == (False, True)
-    assert await kind_of(asyncio.StreamReader().read()) == (False, True)
-
-
-@on_standard_loop
-async def test_a_waiting_frame_shows_its_method_and_an_object_what_it_holds():
-    class Client:
-        async def ask(self):
-            self.answer = asyncio.Future()
-            await self.answer
-
-    client = Client()
-    *_, frame = interpreter.frames_of(await waiting(client.ask()))
-    assert interpreter.method_of(frame) == "Client.ask"
-    assert client.answer in interpreter.attributes_of(client)
-    assert [interpreter.is_built_in(kind) for kind in (OSError, Client)] == [True, False]
+def test_a_class_shows_whether_it_is_built_in():
+    assert [interpreter.is_built_in(kind) for kind in (OSError, Future)] == [True, False]
 
 
 def test_the_stack_shows_whether_the_loop_has_called():
@@ -274,43 +171,6 @@ print(is_outer_timeout(timeout))
         [sys.executable, "-c", program], cwd=Path(interpreter.__file__).parents[2], text=True
     )
     assert output.split() == ["True", "False"]
-
-
-def test_a_handler_is_found_only_inside_a_with_or_try_block():
-    found = []
-
-    async def look(is_expected):
-        _, code, offset = next(interpreter.callers())
-        found.append(interpreter.has_handler_at(code, offset) == is_expected)
-
-    async def blocks():
-        await look(is_expected=False)
-        with contextlib.nullcontext():
-            await look(is_expected=True)
-        async with asyncio.Lock():
-            await look(is_expected=True)
-        try:
-            await look(is_expected=True)
-        except ValueError:
-            return
-        try:
-            int("no number")
-        except ValueError:
-            await look(is_expected=True)
-        finally:
-            found.append(True)
-        await look(is_expected=False)
-
-    asyncio.run(blocks())
-    assert found == [True] * 7
-
-
-@on_standard_loop
-async def test_the_wake_up_of_a_task_differs_from_its_cancel():
-    task = await waiting(future := asyncio.Future())
-    [(wake_up, _)] = interpreter.callbacks_of(future)
-    assert interpreter.is_task_step(wake_up)
-    assert not interpreter.is_task_step(task.cancel)
 
 
 @on_standard_loop

@@ -16,9 +16,7 @@ from test_commands import command
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, RequestRejectedError, TaskError, Worker, current_context
-from hive_orchestration.base.interpreter import has_handler_at
 from hive_orchestration.durable.drivers.replayer import Replayer
-from hive_orchestration.durable.event_loop import pausing
 from hive_orchestration.durable.links.link import NodeLink
 from hive_orchestration.worker import hooks, kept_entities
 from hive_orchestration.worker.engine import Engine
@@ -27,13 +25,6 @@ from hive_orchestration.worker.session import Session
 # ruff: noqa: F811 - the fixture is imported
 
 label = contextvars.ContextVar("label")
-
-
-@pytest.fixture(autouse=True)
-def _ignore_the_block_that_counts_live_functions(monkeypatch):
-    monkeypatch.setattr(
-        pausing, "has_handler_at", lambda code, at: code.co_name != "counter" and has_handler_at(code, at)
-    )
 
 
 class Counters:
@@ -289,30 +280,25 @@ def test_a_turn_on_another_worker_is_not_overlooked(scene):
 
 
 @only_async
-@pytest.mark.parametrize("holds_lock", [False, True])
-def test_an_entity_is_kept_only_if_it_has_left_its_with_block(scene, holds_lock):
+def test_an_entity_is_kept_inside_a_with_block_and_leaves_it_when_it_is_dropped(scene):
     lock = threading.Lock()
 
     async def add(ctx, state, _):
         scene.note("handled")
 
-    async def serve(ctx, state):
-        await ctx.serve(state or {}, {"add": add})
-
     @scene.workflow
     async def locking(ctx, state=None):
         with lock:
-            if holds_lock:
-                await serve(ctx, state)
-        await serve(ctx, state)
+            await ctx.serve(state or {}, {"add": add})
 
-    scene.work()
+    worker = scene.work()
     run = locking.submit()
     for _ in range(2):
         run.request("add", timeout=SECONDS)
         scene.wait_suspended(run)
-        assert not lock.locked()
-    assert len(scene.notes()) == (3 if holds_lock else 2)
+        assert lock.locked()
+    stop(worker)
+    assert (len(scene.notes()), lock.locked()) == (2, False)
 
 
 @only_async

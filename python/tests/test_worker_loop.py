@@ -7,7 +7,7 @@ import pytest
 from unprefixed import task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Suspended, Worker
+from hive_orchestration import Worker
 
 tenant = contextvars.ContextVar("tenant", default=None)
 
@@ -49,10 +49,10 @@ def test_a_call_that_is_awaited_after_its_function_has_ended_does_not_hang(hive_
 
     @task
     async def pick_up():
-        with pytest.raises(Suspended):
+        with pytest.raises(RuntimeError, match="attached to a different loop"):
             await left[0]
-        return "unwound"
+        return "refused"
 
     with Worker(tasks=[leave, pick_up]):
         leave.submit().result(timeout=SECONDS)
-        assert pick_up.submit().result(timeout=SECONDS) == "unwound"
+        assert pick_up.submit().result(timeout=SECONDS) == "refused"

@@ -211,10 +211,10 @@ def test_equal_calls_of_unordered_branches_are_a_finding(scene, join, keys, find
     assert scene.finding(function.submit(), is_bug=findings).count("may swap the results") == findings
 
 
-def test_wait_takes_ensured_calls_and_leaves_a_losing_signal(scene):
+def test_wait_takes_the_tasks_of_calls_and_leaves_a_losing_signal(scene):
     @scene.workflow
     async def function(ctx):
-        word, limit = asyncio.ensure_future(ctx.signal("word")), asyncio.ensure_future(ctx.sleep("limit", 0.01))
+        word, limit = asyncio.create_task(ctx.signal("word")), asyncio.create_task(ctx.sleep("limit", 0.01))
         done, _ = await asyncio.wait({word, limit}, return_when="FIRST_COMPLETED")
         gathered = ctx.step("both", int, 1)
         await asyncio.gather(gathered)
@@ -317,16 +317,9 @@ def test_the_error_of_a_branch_that_makes_no_call_counts_too(scene, makes_call):
             await asyncio.create_task(asyncio.sleep(0))
         return forgotten.done() and makes_call and await ctx.step("work", int)
 
-    @scene.task
-    async def plain():
-        loop = asyncio.get_running_loop()
-        return id(type(loop)), id(loop.get_task_factory())
-
     scene.work()
-    before = plain.submit().result(SECONDS)
     ended = scene.ended(function.submit())
     assert (ended.state, ended.message) == ("failed", "forgotten")
-    assert plain.submit().result(SECONDS) == before
 
 
 @groups

@@ -2,6 +2,7 @@
 
 import asyncio
 import collections
+import contextlib
 import dataclasses
 import datetime
 import json
@@ -141,7 +142,7 @@ def test_a_warm_entity_answers_without_a_suspension(scene, monkeypatch):
         scene.wait_note("done")
 
     handle = log.submit([])
-    scene.work(slots=2)
+    scene.work(slots=2, around=lambda _: contextlib.nullcontext())  # with a hook, the entity is not kept
     assert [handle.request("add", 0, timeout=SECONDS) for _ in range(5)] == [1, 2, 3, 4, 5]
     assert handle.request("attempt", timeout=SECONDS) == 1
     blocker.submit()
@@ -166,7 +167,7 @@ def test_an_entity_that_replays_for_each_message_restarts_early_if_that_costs_no
         yield ctx.serve(state, {"add": handler(scene, add)}, idle=HOUR)
 
     handle = log.submit([])
-    scene.work()
+    scene.work(around=lambda _: contextlib.nullcontext())  # a worker with a hook keeps no entity in memory
     for index in range(4):
         scene.wait_suspended(handle)
         assert handle.request("add", index, timeout=SECONDS) == index + 1

@@ -1,30 +1,27 @@
 """Timers, thread jobs, I/O and locks outside the steps of durable functions."""
 
 import asyncio
-import contextlib
 import contextvars
 import socket
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from types import SimpleNamespace
 
-import aiohttp
 import anyio
-import httpx
 import pytest
 from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker
-from hive_orchestration.base.interpreter import handles_of, waiter_of
+from hive_orchestration import TaskError, Worker, get_task
 from hive_orchestration.durable.checks import outside, stalls
-from hive_orchestration.durable.checks.outside_waits import OutsideWait, OutsideWaits
-from hive_orchestration.durable.event_loop import activity, turns
+from hive_orchestration.durable.event_loop import unwinding
+from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
 HOUR = 3600
 PAUSE = 0.05
+TIMER = "a timer, such as asyncio.sleep or an asyncio timeout, is pending outside steps"
 
 
 @pytest.fixture
@@ -37,7 +34,6 @@ def impatient(monkeypatch):
 def no_time_for_outside_work(monkeypatch):
     """Any outside work gives a message at once. The watcher of stalls keeps its limits, which load could exceed."""
     monkeypatch.setattr(outside, "stalls", SimpleNamespace(WAIT_SECONDS=0, STRICT_WAIT_SECONDS=0))
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", 0)
 
 
 def pause():
@@ -49,70 +45,30 @@ async def in_own_executor():
         await asyncio.get_running_loop().run_in_executor(executor, pause)
 
 
-def answering_socket():
-    ours, theirs = socket.socketpair()
-    ours.setblocking(False)
-    threading.Timer(PAUSE, theirs.close).start()
-    return ours
-
-
-async def read_stream():
-    reader, writer = await asyncio.open_connection(sock=answering_socket())
-    await reader.read()
-    writer.close()
-
-
-async def read_socket():
-    with answering_socket() as ours:
-        await asyncio.get_running_loop().sock_recv(ours, 1)
-
-
-def hang_up(server):
-    server.accept()[0].close()
-
-
-async def read_anyio_socket():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        threading.Timer(PAUSE, hang_up, [server]).start()
-        async with await anyio.abc.SocketStream.from_socket(socket.create_connection(server.getsockname())) as stream:
-            with pytest.raises(anyio.EndOfStream):
-                await stream.receive()
-
-
-async def ask_driver():
-    loop = asyncio.get_running_loop()
-    row = loop.create_future()
-    threading.Timer(PAUSE, loop.call_soon_threadsafe, [row.set_result, 1]).start()
-    await row
+async def in_own_thread():
+    ended = Future()
+    threading.Timer(PAUSE, ended.set_result, [None]).start()
+    await asyncio.wrap_future(ended)
 
 
 OUTSIDE = {
-    "unknown driver": ask_driver,
-    "sleep": lambda: asyncio.sleep(PAUSE),
-    "to_thread": lambda: asyncio.to_thread(pause),
-    "task made by its class": lambda: asyncio.Task(asyncio.to_thread(pause)),
-    "executor": in_own_executor,
-    "stream": read_stream,
-    "socket": read_socket,
-    "anyio sleep": lambda: anyio.sleep(PAUSE),
-    "anyio thread": lambda: anyio.to_thread.run_sync(pause),
-    "anyio socket": read_anyio_socket,
+    "to_thread": lambda _: asyncio.to_thread(pause),
+    "task made by its class": lambda _: asyncio.Task(asyncio.to_thread(pause)),
+    "executor": lambda _: in_own_executor(),
+    "wrap_future": lambda _: in_own_thread(),
+    "anyio thread": lambda _: anyio.to_thread.run_sync(pause),
+    "client": lambda ctx: get_task(ctx.task_id),
 }
 
 
 @only_async
 @pytest.mark.parametrize("work", OUTSIDE)
 @pytest.mark.sampled
-def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work):
-    with contextlib.closing(asyncio.new_event_loop()) as loop:
-        hides_sockets = not isinstance(loop, asyncio.BaseEventLoop)  # uvloop connects without frames
-    may_be_unknown = work == "unknown driver" or (hides_sockets and work in ("socket", "stream", "anyio socket"))
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS if may_be_unknown else 0)
-
-    @scene.workflow(on_change="fail")
+def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work):
+    @scene.workflow
     async def function(ctx):
         async def ask():
-            await OUTSIDE[work]()
+            await OUTSIDE[work](ctx)
             await ctx.step("ask", scene.note, "asked")
 
         async def listen():
@@ -172,7 +128,7 @@ def test_queues_locks_and_the_timers_of_steps_and_hooks_are_not_outside_work(sce
 
 @only_async
 @pytest.mark.parametrize("on_change", ["fail", "strict"])
-def test_outside_work_that_does_not_end_is_told(scene, impatient, on_change):
+def test_outside_work_that_does_not_end_parks_the_run(scene, impatient, on_change):
     release = threading.Event()
 
     @scene.workflow(on_change=on_change)
@@ -183,11 +139,7 @@ def test_outside_work_that_does_not_end_is_told(scene, impatient, on_change):
     scene.work()
     handle = function.submit()
     try:
-        if on_change == "strict":
-            assert "has a thread job outside steps" in scene.wait_parked(handle)
-        else:
-            scene.wait_suspended(handle)
-            assert "has a thread job outside steps" in scene.log(handle)
+        assert "has a thread job outside steps" in scene.wait_parked(handle)
     finally:
         release.set()
 
@@ -208,15 +160,16 @@ races = pytest.mark.parametrize("race", [against_sleep, against_scope])
 
 @only_async
 @races
-def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, race):
-    @scene.workflow
+@pytest.mark.parametrize("on_change", ["fail", "strict"])
+def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, race, on_change):
+    @scene.workflow(on_change=on_change)
     async def function(ctx):
         await ctx.step("first", asyncio.sleep, 0)
         await asyncio.sleep(0.001)  # no call is awaited meanwhile
         await race(ctx, ctx.step("pay", scene.note, "paid"), HOUR)
 
     scene.work()
-    assert "a timer, such as asyncio.sleep, is pending" in scene.wait_parked(function.submit())
+    assert TIMER in scene.wait_parked(function.submit())
     assert scene.notes() == []
 
 
@@ -268,14 +221,12 @@ def test_after_a_call_it_parks_the_run_whatever_on_change_says(impatient, scene,
 
 
 @only_async
-def test_a_replay_awaits_the_future_that_precedes_a_recorded_call(scene, monkeypatch):
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
-
+def test_a_replay_awaits_the_job_that_precedes_a_recorded_call(scene):
     @scene.workflow
     async def function(ctx):
         async def ask():
             if ctx.attempt > 1:
-                await ask_driver()
+                await in_own_thread()
             return await ctx.approval("ship")
 
         await ctx.first(ask(), ctx.signal("never"))
@@ -288,101 +239,207 @@ def test_a_replay_awaits_the_future_that_precedes_a_recorded_call(scene, monkeyp
 
 
 @only_async
-def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch):
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE)
+def test_a_timer_between_calls_runs_and_a_canceled_one_does_not_count(scene):
+    @scene.workflow
+    async def function(ctx):
+        await asyncio.sleep(0.001)
+        await asyncio.wait_for(asyncio.to_thread(int), HOUR)
+        return await ctx.step("work", int, 1)
+
+    scene.work(replay_always=True)
+    assert function.submit().result(SECONDS) == 1
+
+
+async def read_socket(port):
+    with socket.create_connection(("127.0.0.1", port)) as connection:
+        await asyncio.get_running_loop().sock_recv(connection, 1)
+
+
+IO = {
+    "create_connection": lambda port: asyncio.open_connection("127.0.0.1", port),
+    "sock_recv": read_socket,
+    "subprocess_exec": lambda _: asyncio.create_subprocess_exec("true"),
+}
+
+
+@only_async
+@pytest.mark.parametrize("method", IO)
+def test_io_outside_steps_parks_the_run_even_if_the_function_catches_that(scene, method):
+    @scene.workflow(on_change="fail")
+    async def function(ctx, port):
+        await ctx.step("first", int)
+        try:
+            await IO[method](port)
+        except BaseException:
+            return "caught"
+
+    scene.work()
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        parking = scene.wait_parked(function.submit(server.getsockname()[1]))
+    assert f"does I/O outside steps, through the event loop's {method}" in parking
+
+
+@only_async
+def test_a_direct_call_and_a_replay_find_the_same_bugs_as_a_worker(scene):
+    @scene.workflow
+    async def function(ctx):
+        await asyncio.wait_for(ctx.step("pay", int), HOUR)
+
+    with pytest.raises(TaskError, match=TIMER):
+        asyncio.run(function())
+    with pytest.raises(Exception, match=TIMER):
+        replay(function, [])
+
+
+def ask_driver(when):
+    """A future that a thread of its own resolves after ``when`` has returned."""
+    loop = asyncio.get_running_loop()
+    row = loop.create_future()
+    threading.Thread(
+        target=lambda: (when(), loop.call_soon_threadsafe(lambda: row.done() or row.set_result(1)))
+    ).start()
+    return row
+
+
+@only_async
+def test_an_unknown_thread_may_wake_the_function_only_between_calls(scene):
+    @scene.workflow
+    async def function(ctx):
+        await ask_driver(int)
+        await ctx.step("first", scene.note, "first")
+        row = ask_driver(lambda: scene.wait_note("paying"))
+        row.add_done_callback(lambda _: scene.note("woken"))
+        await ctx.first(row, ctx.step("pay", lambda: scene.note("paying") and scene.wait_note("woken")))
+
+    scene.work()
+    assert "a thread that is no job of run_in_executor" in scene.wait_parked(function.submit())
+    assert scene.notes()[:3] == ["first", "paying", "woken"]
+
+
+@only_async
+def test_the_worker_logs_a_wait_for_an_unknown_thread_that_a_suspension_has_cut_short(scene, caplog):
+    @scene.workflow
+    async def function(ctx):
+        await ctx.first(ask_driver(lambda: scene.wait_note("suspended")), ctx.signal("go"))
+
+    scene.work()
+    scene.wait_suspended(function.submit())
+    scene.note("suspended")
+    eventually(lambda: "a suspension has cut a wait short" in caplog.text, "the worker has logged it")
+
+
+@only_plain
+def test_a_journal_call_on_a_plain_functions_own_loop_parks_the_run(scene):
+    @scene.workflow
+    def function(ctx):
+        async def main():
+            await ctx.step("pay", scene.note, "paid")
+
+        ctx.step("first", int)
+        asyncio.run(main())
+
+    scene.work()
+    assert "an event loop that is not the workflow's own" in scene.wait_parked(function.submit())
+    assert scene.notes() == []
+
+
+@only_async
+def test_steps_and_hooks_run_on_the_workers_loop_and_share_the_functions_variables(scene):
+    label, loops = contextvars.ContextVar("label"), []
+
+    async def note_loop():
+        loops.append(asyncio.get_running_loop())
+
+    async def around(ctx):
+        await note_loop()
+        label.set("hook")
+        yield
+        scene.note(label.get())
 
     @scene.workflow
     async def function(ctx):
-        await ctx.first(asyncio.Future(), ctx.signal("go"))
+        await ctx.step("note", note_loop)
+        await note_loop()
+        label.set(f"{label.get()}, function")
+
+    scene.work(around=around)
+    function.submit().result(SECONDS)
+    assert ([loop is loops[0] for loop in loops], scene.notes()) == ([True, True, False], ["hook, function"])
+
+
+@only_async
+def test_jobs_end_in_the_order_of_their_starts_and_before_the_results_of_calls(scene):
+    @scene.workflow
+    async def function(ctx):
+        ended = []
+
+        async def note_end(name, work):
+            await work
+            ended.append(name)
+
+        def slow():
+            scene.wait_note("fast")
+            eventually(lambda: ctx._hive_calls().replayer.machine.closed, "the step is recorded")
+
+        works = {"step": ctx.step("step", int), "slow": asyncio.to_thread(slow)}
+        works["fast"] = asyncio.to_thread(scene.note, "fast")
+        await asyncio.gather(*(note_end(name, work) for name, work in works.items()))
+        return ended
+
+    scene.work()
+    assert function.submit().result(SECONDS) == ["slow", "fast", "step"]
+
+
+@only_async
+def test_a_job_that_awaits_a_signal_holds_up_no_other_branch(scene):
+    @scene.workflow
+    async def function(ctx):
+        async def invite():
+            await ctx.step("write", int)
+            await ctx.step("send", scene.note, "sent")
+
+        return (await asyncio.gather(asyncio.to_thread(ctx.signal, "reply"), invite()))[0]
 
     scene.work()
     handle = function.submit()
-    scene.wait_suspended(handle)
-    handle.signal("go")
+    scene.wait_note("sent")
+    handle.signal("reply", "yes")
+    assert handle.result(SECONDS) == "yes"
+
+
+@only_async
+def test_a_function_that_awaits_only_its_listeners_event_needs_no_timer_to_be_suspended(scene, monkeypatch):
+    monkeypatch.setattr(unwinding, "_UNWIND_SECONDS", HOUR)
+
+    @scene.workflow
+    async def function(ctx):
+        is_paid = asyncio.Event()
+        asyncio.create_task(ctx.signal("paid")).add_done_callback(lambda call: call.exception() or is_paid.set())
+        await is_paid.wait()
+
+    scene.work()
+    scene.wait_suspended(handle := function.submit())
+    handle.signal("paid")
     assert scene.ended(handle).state == "completed"
-    assert scene.log(handle).count("has a wait for a future outside steps") == 1
 
 
 @only_async
 @pytest.mark.parametrize(
-    ("limit", "problem"),
+    "limit",
     [
-        (lambda ctx: asyncio.wait_for(ctx.signal("paid"), HOUR), "an asyncio timeout"),
-        (lambda ctx: asyncio.wait([asyncio.ensure_future(ctx.step("pay", int))], timeout=HOUR), "an asyncio timeout"),
-        (lambda ctx: ctx.first(ctx.signal("paid"), asyncio.sleep(HOUR)), "a timer, such as asyncio.sleep"),
+        lambda ctx: asyncio.wait_for(ctx.signal("paid"), HOUR),
+        lambda ctx: asyncio.wait([asyncio.create_task(ctx.step("pay", int))], timeout=HOUR),
+        lambda ctx: ctx.first(ctx.signal("paid"), asyncio.sleep(HOUR)),
     ],
 )
-def test_timers_are_seen_on_a_loop_that_hides_them_as_uvloop_does(scene, monkeypatch, limit, problem):
-    for module in (activity, turns):
-        monkeypatch.setattr(module, "handles_of", lambda *_, **__: None)
-
+def test_a_timeout_around_a_later_call_is_a_bug(scene, limit):
     @scene.workflow
     async def function(ctx):
         await ctx.step("first", int)
         await limit(ctx)
 
     scene.work()
-    assert problem in scene.wait_parked(function.submit())
-
-
-@only_plain
-def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_for(scene, monkeypatch):
-    objections, hold = [], outside.OutsideWork.hold
-
-    def noting_hold(*args, **options):
-        objections.append(hold(*args, **options))
-        return objections[-1]
-
-    class Loop(asyncio.SelectorEventLoop):
-        def time(self):
-            """Stands still until the function is about to be suspended, so that the timer cannot fire earlier."""
-            return super().time() if objections else 0
-
-    @scene.workflow(on_change="fail")
-    def function(ctx):
-        async def main():
-            loop, is_due = asyncio.get_running_loop(), asyncio.Event()
-            loop.call_later(PAUSE, is_due.set)
-
-            async def ask():
-                await is_due.wait()
-                await ctx.step("ask", scene.note, "asked")
-
-            await asyncio.gather(ask(), ctx.signal("reply"))
-
-        with contextlib.closing(Loop()) as own_loop:
-            own_loop.run_until_complete(main())
-
-    monkeypatch.setattr(outside.OutsideWork, "hold", noting_hold)
-    scene.work()
-    scene.wait_suspended(function.submit())
-    assert scene.notes() == ["asked"]
-    assert objections[0].seconds > 0
-    eventually(lambda: not any(isinstance(loop, Loop) for loop, _ in list(activity._activities)), "the watch has ended")
-
-
-def test_a_watch_leaves_no_timer_of_its_own_on_the_loop():
-    async def main():
-        timeout = loop.call_later(HOUR, int)
-        watched = activity.watch(None, has_begun=True)
-        assert [timer.handle for timer in watched.pending_timers()] == [timeout]
-        timeout.cancel()
-        watched.release()
-
-    with contextlib.closing(asyncio.SelectorEventLoop()) as loop:
-        loop.run_until_complete(main())
-        assert [handle for handle, *_ in handles_of(loop, are_timers=True) if not handle.cancelled()] == []
-
-
-@only_async
-def test_a_timeout_around_a_later_call_is_a_bug(scene):
-    @scene.workflow
-    async def function(ctx):
-        await ctx.step("first", int)
-        await asyncio.wait_for(ctx.signal("reply"), HOUR)
-
-    scene.work()
-    assert "uses an asyncio timeout" in scene.wait_parked(function.submit())
+    assert TIMER in scene.wait_parked(function.submit())
 
 
 @only_async
@@ -408,59 +465,8 @@ def test_anyios_locks_and_a_task_with_other_variables_are_not_outside_work(scene
     assert scene.log(handle) == ""
 
 
-POOLS = {
-    "httpx": lambda: httpx.AsyncClient(limits=httpx.Limits(max_connections=1), timeout=None, trust_env=False),
-    "aiohttp": lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=1)),
-}
-
-
-@pytest.mark.parametrize("pool", POOLS)
-def test_a_wait_for_a_pooled_connection_is_outside_work(pool):
-    async def main():
-        accepted = asyncio.Queue()
-        server = await asyncio.start_server(lambda *streams: accepted.put_nowait(streams), "127.0.0.1", 0)
-        async with POOLS[pool]() as client:
-
-            async def get():
-                await client.get(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}")
-
-            holder = asyncio.create_task(get())
-            reader, writer = await accepted.get()
-            await reader.readline()
-            queued = asyncio.create_task(get())
-            while waiter_of(queued) is None:
-                await asyncio.sleep(0)
-            kinds = OutsideWaits([queued], [], []).kinds()
-            queued.cancel()
-            holder.cancel()
-            await asyncio.wait([queued, holder])
-        writer.close()
-        server.close()
-        return kinds
-
-    assert asyncio.run(asyncio.wait_for(main(), SECONDS)) == {OutsideWait.CONNECTION}
-
-
-def test_a_patch_of_the_loops_class_outlasts_the_watch():
-    class Loop(asyncio.SelectorEventLoop):
-        pass
-
-    async def patch():
-        watched = activity.watch(object())
-        assert type(loop) is not Loop
-        type(loop).is_patched = type(loop).is_undone = True
-        del type(loop).is_undone
-        watched.release()
-
-    with contextlib.closing(Loop()) as loop:
-        loop.run_until_complete(patch())
-    assert (loop.is_patched, hasattr(loop, "is_undone")) == (True, False)
-
-
 @only_async
-def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypatch):
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
-
+def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene):
     @scene.workflow
     async def function(ctx):
         await ctx.first(asyncio.Future(), ctx.step("first", int))
@@ -479,7 +485,7 @@ def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypat
 def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_parks_the_run(scene, replayed_timeout):
     @scene.workflow
     async def function(ctx):
-        payment = asyncio.ensure_future(ctx.step("pay", scene.wait_note, "late"))
+        payment = asyncio.create_task(ctx.step("pay", scene.wait_note, "late"))
         done, _ = await asyncio.wait([payment], timeout=0 if ctx.attempt == 1 else replayed_timeout)
         if not done:
             scene.note("late")
@@ -491,7 +497,7 @@ def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_parks
     scene.wait_suspended(handle)
     handle.signal("go")
     is_lost = replayed_timeout > 0
-    assert ("uses an asyncio timeout" in scene.finding(handle, is_bug=is_lost)) == is_lost
+    assert (TIMER in scene.finding(handle, is_bug=is_lost)) == is_lost
     assert scene.notes() == ["late"] * (1 if is_lost else 2)
 
 
@@ -517,15 +523,22 @@ def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(sce
 
 
 @only_async
-@pytest.mark.parametrize("name", ["pay", "other"])
-def test_equal_calls_whose_order_a_thread_job_decides_park_the_run(scene, name):
+@pytest.mark.parametrize(
+    ("in_thread", "name", "is_bug"),
+    [
+        (anyio.to_thread.run_sync, "pay", True),
+        (anyio.to_thread.run_sync, "other", False),
+        (asyncio.to_thread, "pay", False),
+    ],
+)
+def test_equal_calls_park_the_run_if_an_unordered_thread_decides_their_order(scene, in_thread, name, is_bug):
     @scene.workflow
     async def function(ctx):
         async def early():
             await ctx.step("pay", lambda: scene.note("early") and scene.wait_note("late"))
 
         async def late():
-            await asyncio.to_thread(scene.wait_note, "early")
+            await in_thread(scene.wait_note, "early")
             try:
                 call = ctx.step(name, lambda: None)
             finally:
@@ -535,15 +548,15 @@ def test_equal_calls_whose_order_a_thread_job_decides_park_the_run(scene, name):
         await asyncio.gather(early(), late())
 
     scene.work()
-    assert ("may swap the results" in scene.finding(function.submit(), is_bug=name == "pay")) == (name == "pay")
+    assert ("may swap the results" in scene.finding(function.submit(), is_bug=is_bug)) == is_bug
 
 
 @only_async
 def test_a_timer_that_loses_against_a_recorded_result_parks_the_run(scene):
     @scene.workflow
     async def function(ctx):
-        payment = asyncio.ensure_future(ctx.step("pay", int))
+        payment = asyncio.create_task(ctx.step("pay", int))
         await asyncio.wait([payment], timeout=None if ctx.attempt == 1 else HOUR)
 
     scene.work(replay_always=True)
-    assert "uses an asyncio timeout" in scene.wait_parked(function.submit())
+    assert TIMER in scene.wait_parked(function.submit())

@@ -1,4 +1,4 @@
-"""Pydantic AI's own suite for durable engines, against a real node. It declares no case as less than supported."""
+"""Pydantic AI's own suite for durable engines, against a real node. One case parks the run, as it should."""
 
 import asyncio
 import uuid
@@ -19,16 +19,15 @@ class HiveEngine:
 
     name = "hive"
 
-    def __init__(self, *, replay_always, on_change):
+    def __init__(self, *, replay_always):
         self._replay_always = replay_always
-        self._on_change = on_change
         self._outputs = []
 
     def durability(self):
         return HiveDurability(model_steps={"max_attempts": 2, "backoff": 0.01})
 
     async def run(self, agent, prompt):
-        @workflow(f"conformance-{uuid.uuid4()}", on_change=self._on_change)
+        @workflow(f"conformance-{uuid.uuid4()}")
         async def converse(ctx: Context) -> None:
             try:
                 self._outputs.append((await agent.run(prompt)).output)
@@ -78,21 +77,17 @@ class TestHive(DurableEngineSuite):
     replay_always = False
 
     @pytest.fixture
-    def engine(self, request):
-        # That test's own hook races a step against a timer, so that a replay takes another path than the first
-        # execution. The default on_change="strict" exists to park such code.
-        has_timer = request.function.__name__ == "test_concurrent_units_keep_their_results"
-        return HiveEngine(replay_always=self.replay_always, on_change="fail" if has_timer else "strict")
+    def engine(self):
+        return HiveEngine(replay_always=self.replay_always)
+
+    @pytest.mark.anyio
+    async def test_concurrent_units_keep_their_results(self, engine):
+        """That test's own hook races a step against a timer, so that a replay takes another path. hive parks such
+        code."""
+        with pytest.raises(AssertionError, match=r"a timer, .* is pending outside steps"):
+            await super().test_concurrent_units_keep_their_results(engine)
 
 
 @pytest.mark.long
 class TestHiveWithReplayAlways(TestHive):
     replay_always = True
-
-
-@pytest.mark.anyio
-@pytest.mark.usefixtures("node")
-async def test_a_default_workflow_parks_at_the_timer_in_the_test_of_concurrent_units():
-    engine = HiveEngine(replay_always=False, on_change="strict")
-    with pytest.raises(AssertionError, match=r"a timer, .* is pending outside steps"):
-        await TestHive().test_concurrent_units_keep_their_results(engine)

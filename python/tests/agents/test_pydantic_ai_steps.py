@@ -363,16 +363,39 @@ def test_run_stream_and_long_names_work():
     assert (result_of(ask), script.calls) == ("done", [0, 1])
 
 
-def test_a_plain_workflow_can_run_an_agent():
+def test_a_plain_workflow_that_runs_an_agent_is_told_to_become_async():
     script = Script([("nothing", {})], "done")
     agent = agent_of(script, Tool(lambda: None, name="nothing"))
 
     def plain(ctx: Context):
+        ctx.step("first", int)
         with asyncio.Runner():  # run_sync would leave an event loop of its own open
             return agent.run_sync("go").output
 
-    assert result_of(plain) == "done"
-    assert script.calls == [0, 1]
+    with running(plain) as run:
+        parking = eventually(lambda: get_task(run.task_id).parking, "it is parked")
+    assert ("declare the workflow as async def" in parking["message"], script.calls) == (True, [])
+
+
+def test_a_toolset_that_a_step_has_entered_is_left_on_the_same_loop_and_keeps_its_id():
+    loops, ids = [], []
+
+    class Session(FunctionToolset):
+        async def __aenter__(self):
+            loops.append(asyncio.get_running_loop())
+            return self
+
+        async def __aexit__(self, *_):
+            loops.append(asyncio.get_running_loop())
+
+    def model(_messages, info):
+        ids.extend(tool.toolset_id for tool in info.function_tools)
+        return ModelResponse([TextPart("done")])
+
+    session = DynamicToolset(lambda _: Session([Tool(lambda: None, name="nothing")]), per_run_step=False, id="session")
+    agent = Agent(FunctionModel(model), name="agent", toolsets=[session], capabilities=[HiveDurability(stream=False)])
+    assert result_of(asking(agent), replay_always=False) == "done"
+    assert (len(loops), len(set(loops)), ids) == (2, 1, ["session"])
 
 
 def test_an_agent_is_ordinary_outside_workflows_and_inside_a_step():

@@ -181,7 +181,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         client = self._sender()
         part = client.here()
         with clock or SubmitClock(self.submit_timeout):
-            return self.handle((await part.creator.create(spec))["task_id"], client)
+            return self.handle((await part.create(spec))["task_id"], client)
 
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each. The tasks are sent in batches, so

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextvars
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -35,12 +34,6 @@ def awaited_by(task: object) -> Iterator[Any]:
     """The futures that a task waits for, also through ``gather`` and ``asyncio.wait``."""
     for future in (waiter_of(task), *waited_by(task)):
         yield from parts_of(future)
-
-
-def variables_of(task: object) -> contextvars.Context | None:
-    """The variables of a task that waits. Before Python 3.12, only the callback that wakes it shows them."""
-    callbacks = callbacks_of(waiter_of(task))
-    return next((variables for wake, variables in callbacks if bound_to(wake) is task), None)
 
 
 def is_awaited(future: object) -> bool:

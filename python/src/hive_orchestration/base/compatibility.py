@@ -11,10 +11,7 @@ import sys
 from types import FrameType
 from typing import Any
 
-from .interpreter import method_of, module_of, parent_task_of
-
-# A suspension waits up to a minute for these. By the general rule, it would cut a slow request short in every attempt.
-_NETWORK_CLIENTS = ("aiohttp.", "asyncpg.", "hive_orchestration.transport.", "httpcore.", "psycopg.", "websockets.")
+from .interpreter import function_of, module_of, parent_task_of
 
 # These start tasks for one call, such as that of a tool or a node, but watch them only part of the time. By the general
 # rule, such a task could not emit. Programs also use them inside steps, where no adapter is involved.
@@ -26,27 +23,17 @@ _PER_CALL_MODULES = (
 )
 
 
-def is_in_network_client(frame: FrameType) -> bool:
-    """Whether the frame waits for a response, or for a pooled connection."""
-    return module_of(frame).startswith(_NETWORK_CLIENTS) or "Socket" in _anyio_method_of(frame)
-
-
 def serves_one_call(frame: FrameType) -> bool:
     """Whether a task with this outermost frame works only for its creator, even while nobody awaits it."""
     return module_of(frame).startswith(_PER_CALL_MODULES)
 
 
-# ---- anyio has threads, locks and task groups of its own. By the general rule, they would all be unknown waits.
+# ---- anyio has threads and task groups of its own. By the general rule, a wait for such a thread could be a bug.
 
 
 def is_in_thread_call(frame: FrameType) -> bool:
     """Whether the frame waits for a thread that belongs to no executor."""
-    return _anyio_method_of(frame).endswith(".run_sync_in_worker_thread")
-
-
-def is_in_synchronization(frame: FrameType) -> bool:
-    """Whether the frame waits for an event, queue, lock or semaphore."""
-    return module_of(frame) in ("asyncio.locks", "asyncio.queues") or _anyio_method_of(frame).endswith(".acquire")
+    return function_of(frame) == "run_sync_in_worker_thread"
 
 
 def is_join_callback(callback: Any) -> bool:
@@ -58,10 +45,6 @@ def is_join_callback(callback: Any) -> bool:
 def host_of(group: object) -> Any:
     """The task that has entered a task group."""
     return parent_task_of(group) or getattr(getattr(group, "cancel_scope", None), "_host_task", None)
-
-
-def _anyio_method_of(frame: FrameType) -> str:
-    return method_of(frame) if module_of(frame).startswith("anyio.") else ""
 
 
 # ---- gevent raises its timeouts inside blocking calls. By the general rule, a replay would silently miss them.

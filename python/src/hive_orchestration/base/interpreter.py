@@ -7,24 +7,20 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-import dis
 import functools
-import gc
 import inspect
 import json
 import struct
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from types import CodeType, FrameType
+from types import FrameType
 from typing import Any
 
 thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_loop
 # asyncio keeps the current task for each thread, and not for each loop.
 swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None)
 
-_TIMEOUT_CALLBACKS = ("_release_waiter", "_on_timeout", "_handle_timeout")
-_BLOCKING = "_asyncio_future_blocking"
 _RUN_CALLBACK = asyncio.Handle._run.__code__
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _HEAP_TYPE = 1 << 9
@@ -85,20 +81,9 @@ def parent_task_of(group: object) -> Any:
     return getattr(group, "_parent_task", None)
 
 
-def handles_of(loop: object, *, are_timers: bool) -> list[tuple[Any, Any, Any, contextvars.Context]] | None:
-    """A loop's timers or ready callbacks, as handle, callback, arguments and variables. None if it hides them."""
-    handles = getattr(loop, "_scheduled" if are_timers else "_ready", None)
-    return None if handles is None else [(one, one._callback, one._args, one._context) for one in handles.copy()]
-
-
 def bound_to(callback: object) -> Any:
     """The object of a method, or the task that a callback of asyncio starts or wakes; otherwise None."""
     return getattr(callback, "__self__", None)
-
-
-def is_task_step(callback: object) -> bool:
-    """Whether a callback that is bound to a task runs it on, unlike a method such as ``cancel``."""
-    return getattr(callback, "__name__", "task_wakeup") == "task_wakeup"
 
 
 def has_cancel_due(task: object) -> bool:
@@ -117,12 +102,6 @@ def held_by(callback: Any) -> Iterator[Any]:
             yield cell.cell_contents
 
 
-def attributes_of(owner: object) -> Iterator[object]:
-    """The values of an object's attributes and slots. This runs no code of its class."""
-    for part in gc.get_referents(owner):
-        yield from list(part.values()) if type(part) is dict else (part,)
-
-
 def is_built_in(kind: type) -> bool:
     """Whether the class is compiled into the interpreter or an extension, and not made at run time."""
     return not kind.__flags__ & _HEAP_TYPE
@@ -132,11 +111,6 @@ def asyncio_name_of(callback: object) -> str:
     """The qualified name of a function of asyncio; empty for any other callback."""
     is_asyncio = (getattr(callback, "__module__", None) or "").startswith("asyncio.")
     return getattr(callback, "__qualname__", "") if is_asyncio else ""
-
-
-def is_timeout(callback: object) -> bool:
-    """Whether a timer with this callback is the timeout of wait, wait_for, timeout or as_completed."""
-    return asyncio_name_of(callback).endswith(_TIMEOUT_CALLBACKS)
 
 
 def is_observer(callback: object) -> bool:
@@ -159,23 +133,23 @@ def is_loop_main(task: object) -> bool:
     return any("run_until_complete" in getattr(one, "__qualname__", "") for one, _ in callbacks_of(task))
 
 
-def frames_of(task: Any, *, enters_generators: bool = False) -> Iterator[FrameType]:
+def frames_of(task: Any) -> Iterator[FrameType]:
     """The frames in which a task waits, from the outermost one. A running task shows only that one.
 
     Another thread than that of the task's loop may read only the first."""
-    awaited = task.get_coro()
-    while awaited is not None and not isinstance(awaited, asyncio.Future):
+    return frames_in(task.get_coro())
+
+
+def frames_in(awaited: Any) -> Iterator[FrameType]:
+    """Like :func:`frames_of`, for a coroutine."""
+    while True:
         for kind, link in (("cr", "cr_await"), ("gi", "gi_yieldfrom"), ("ag", "ag_await")):
             if (frame := getattr(awaited, f"{kind}_frame", None)) is not None:
                 yield frame
-                # Reading what running code awaits can crash Python 3.11. ag_running is also true during an await.
-                if kind != "ag" and getattr(awaited, f"{kind}_running", False):
-                    return
                 awaited = getattr(awaited, link)
                 break
-        else:  # a built-in wrapper, such as the one around a step of an async generator, refers to its target first
-            is_wrapper = enters_generators and type(awaited).__module__ == "builtins" and hasattr(awaited, "throw")
-            awaited = next(iter(gc.get_referents(awaited)), None) if is_wrapper else None
+        else:
+            return
 
 
 def module_of(frame: FrameType) -> str:
@@ -183,9 +157,9 @@ def module_of(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__", ""))
 
 
-def method_of(frame: FrameType) -> str:
-    """The class of the frame's ``self`` and the name of its function, as in ``Lock.acquire``."""
-    return f"{type(frame.f_locals.get('self')).__name__}.{frame.f_code.co_name}"
+def function_of(frame: FrameType) -> str:
+    """The name of the function that the frame runs."""
+    return frame.f_code.co_name
 
 
 def calling_module() -> str:
@@ -204,60 +178,9 @@ def is_loop_on_stack() -> bool:
     return False
 
 
-def is_in_asyncio_io(frame: FrameType) -> bool:
-    """Whether the frame belongs to asyncio's sockets, streams or subprocesses."""
-    module = module_of(frame)
-    return module.startswith("asyncio.") and module.endswith(("_events", "base_subprocess", "streams"))
-
-
 def waited_by(task: object) -> Sequence[Any]:
     """The members of the ``asyncio.wait`` in which a task waits."""
     for frame in frames_of(task):
         if (module_of(frame), frame.f_code.co_name) == ("asyncio.tasks", "_wait"):
             return list(frame.f_locals.get("fs", ()))
     return ()
-
-
-def on_ensure_future(kind: type, callback: Callable[[Any], None]) -> None:
-    """Calls ``callback`` with each future of this class that the program itself passes to ``asyncio.ensure_future``.
-    That returns a future as it is, and only reads one attribute."""
-    blocking = vars(asyncio.Future)[_BLOCKING]
-
-    def read(future: Any) -> Any:
-        if not (is_blocking := blocking.__get__(future)):
-            frame: FrameType | None = sys._getframe(1)
-            outermost = None
-            while frame is not None and module_of(frame) in ("asyncio.base_futures", "asyncio.tasks"):
-                outermost, frame = frame.f_code, frame.f_back
-            if outermost is asyncio.ensure_future.__code__:
-                callback(future)
-        return is_blocking
-
-    setattr(kind, _BLOCKING, property(read, blocking.__set__))
-
-
-def override(future: asyncio.Future[Any], **methods: Callable[..., Any] | None) -> None:
-    """Replaces public methods of one future or task, or restores them with None. asyncio looks them up by name."""
-    for name, method in methods.items():
-        if method is None:
-            delattr(future, name)
-        else:
-            setattr(future, name, method)
-
-
-def callers() -> Iterator[tuple[str, CodeType, int]]:
-    """The module, code and instruction of each call that has led to the iterating function, the innermost first."""
-    frame = sys._getframe(1).f_back
-    while frame is not None:
-        yield frame.f_globals.get("__name__", ""), frame.f_code, frame.f_lasti
-        frame = frame.f_back
-
-
-@functools.lru_cache(maxsize=1024)
-def has_handler_at(code: CodeType, offset: int) -> bool:
-    """Whether an exception at this instruction would reach a ``with``, ``except`` or ``finally`` of the same code."""
-    bytecode: Any = dis.Bytecode(code)
-    for entry in bytecode.exception_entries:
-        if entry.start <= offset < entry.end:  # the compiler's own handlers only pass the exception on
-            return dis.opname[code.co_code[entry.target]] == "PUSH_EXC_INFO" or has_handler_at(code, entry.target)
-    return False

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
+from collections.abc import Awaitable, Coroutine
 from typing import Any
 
 from .interpreter import is_loop_on_stack, set_thread_loop, swap_current_task, thread_loop
@@ -22,6 +23,18 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
     # A loop that is written in C, such as uvloop, leaves no frame below its plain callbacks.
     is_native = not isinstance(loop, asyncio.BaseEventLoop)
     return loop if is_native and sys.modules["greenlet"].getcurrent().parent is None else None
+
+
+def host_loop() -> asyncio.AbstractEventLoop | None:
+    """Like :func:`running_loop`, but in a workflow's code, the loop that hosts the workflow's own."""
+    loop = running_loop()
+    return getattr(loop, "host", None) if hasattr(loop, "run_on_host") else loop
+
+
+def on_host[T](coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
+    """Lets a workflow's code await a coroutine that uses the network. Elsewhere, this returns the coroutine."""
+    run = getattr(thread_loop(), "run_on_host", None)
+    return coroutine if run is None else run(coroutine)
 
 
 def separate_loop() -> None:

@@ -13,7 +13,7 @@ from weakref import WeakValueDictionary
 
 from ..base.forks import renew_in_children
 from ..base.lazy_call import LazyCall
-from ..base.running_loop import running_loop
+from ..base.running_loop import host_loop, running_loop
 from ..messages.answers import TaskChange
 from ..messages.exchange import Request, Steps, once
 from ..messages.specs import Spec
@@ -53,8 +53,8 @@ class ClientCore(Calls):
         self.blocking.close()
 
     def here(self) -> LoopPart:
-        """The part of this client that belongs to the running event loop."""
-        loop = asyncio.get_running_loop()
+        """The part of this client that belongs to the running event loop, or to its host in a workflow's code."""
+        loop = host_loop() or asyncio.get_running_loop()
         part = self._loops.get(loop)
         if part is None:
             part = self._loops[loop] = self._handed_over.get(id(loop)) or self._new_part(loop)
@@ -101,10 +101,10 @@ class ClientCore(Calls):
                 return self.blocking.run(limited)
 
         async def run_here() -> Any:
-            connections = self.here().connections
+            part = self.here()
             with limit:
-                value = await connections.run(steps)
-            return value if then is None else await connections.run(then(value))
+                value = await part.run(steps)
+            return value if then is None else await part.run(then(value))
 
         if not self._blocks():
             return LazyCall(run_here(), lambda: None if if_dropped is None else partial(run_blocking, if_dropped))
@@ -117,7 +117,7 @@ class ClientCore(Calls):
         return cast(T, LazyCall(self._create_here(spec, parse), lambda: self._change_of(create_alone(spec))))
 
     async def _create_here(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
-        return parse(await self.here().creator.create(spec))
+        return parse(await self.here().create(spec))
 
     def _change_of(self, steps: Steps[Any]) -> Callable[[], object] | None:
         """The blocking form of an operation, or None for a read. Takes no lock, so a finalizer can run it."""

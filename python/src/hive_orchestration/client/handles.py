@@ -82,7 +82,7 @@ class Handle(Messaging, Generic[T]):
                 with counted_wait(self.client.settings, [task_id]):
                     # wait_for() would give up on a timeout of 0 before the node is asked.
                     look = part.run(end_of(task_id, 0)) if timeout == 0 else None
-                    task = self.ended = await (look or asyncio.wait_for(part.waiter.end_of(task_id), timeout))
+                    task = self.ended = await (look or asyncio.wait_for(part.end_of(task_id), timeout))
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         if lacks_items(task):

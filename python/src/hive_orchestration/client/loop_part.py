@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from typing import Callable, TypeVar
 
+from ..base.running_loop import on_host
 from ..context.held_end import wait_for_held_end
 from ..files.renewal import renewal_for
+from ..messages.answers import Task, TaskChange
 from ..messages.exchange import Request, Steps
+from ..messages.specs import Spec
 from ..transport.asynchronous import AsyncConnections
 from ..transport.retries import Nodes
 from ..transport.settings import Settings
@@ -37,9 +40,17 @@ class LoopPart:
 
     def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
         self.connections = AsyncConnections(settings, nodes, closed, preparation=preparation_for)
-        self.creator = AsyncCreator(self.connections.run)
-        self.waiter = Waiter(self.connections.run)
+        self._creator = AsyncCreator(self.connections.run)
+        self._waiter = Waiter(self.connections.run)
 
     async def run(self, steps: Steps[T]) -> T:
         """The value of ``steps``."""
-        return await self.connections.run(steps)
+        return await on_host(self.connections.run(steps))
+
+    async def create(self, spec: Spec) -> TaskChange:
+        """Creates a task, in one request with those that others create meanwhile."""
+        return await on_host(self._creator.create(spec))
+
+    async def end_of(self, task_id: str) -> Task:
+        """The task, once it has ended."""
+        return await on_host(self._waiter.end_of(task_id))

@@ -26,6 +26,7 @@ from .drivers.places import Scope, cancel_count, in_scope
 from .drivers.shields import shields_here
 from .drivers.steps import step_here
 from .event_loop.pending import Pending
+from .event_loop.tasks import Branch
 from .machine.calls import Call
 from .machine.findings import described
 from .machine.policy import Mode
@@ -54,6 +55,7 @@ __all__ = [
     "UNCHECKED",
     "VALUES_MAX",
     "Approval",
+    "Branch",
     "Call",
     "Claim",
     "DivergedError",
@@ -197,8 +199,8 @@ class Runtime:
         return driver is not None and driver.branches.has_lost_race(asyncio.current_task())
 
     def has_moved_on(self, signal: str) -> bool:
-        """Whether an async function has ended, or awaits a signal of this name. Call on its event loop."""
-        driver = self._caller.drivers[asyncio.get_running_loop()]
+        """Whether an async function has ended, or awaits a signal of this name. Call in a review at rest."""
+        driver = next(one for one in self._caller.drivers.values() if one.loop is asyncio.get_running_loop())
         calls = (call for wait in driver.listeners.awaited for call in wait.calls())
         return driver.branches.main is None or any(call.is_signal and call.key.name == signal for call in calls)
 
@@ -297,11 +299,11 @@ class Runtime:
     def between_messages(
         self, given: Any, on_pause: Callable[[], None], request: Key | None = None, names: Sequence[str] = ()
     ) -> Any:
-        """Wraps what a journal call has ``given``, so that an async function can stay in memory if it is suspended
+        """Returns what a journal call has ``given``, and lets an async function stay in memory if it is suspended
         there. It then gets a call of ``on_pause`` instead of Suspended. See :class:`Pause` for the other arguments."""
-        if self.machine.policy.mode is Mode.REPLAY_ALWAYS or (driver := self._caller.driver()) is None:
-            return given
-        return driver.wait_or_pause(given, Pause(given.wait, request, names), on_pause)
+        if self.machine.policy.mode is Mode.WORKER and (driver := self._caller.driver()) is not None:
+            driver.offer_pause(Pause(given.wait, request, names), on_pause)
+        return given
 
     def first(self, handles: Sequence[Handle], calls: Sequence[Call]) -> Any:
         """``ctx.first`` over the handles, and over calls that other code has made."""

@@ -17,8 +17,7 @@ class Suspended(BaseException):
     that still waits for its child also gets it, and gets CancelledError in the replay after the child has ended.
 
     A suspension can arrive as CancelledError instead, so keep the effects of such a handler in steps. That happens
-    in a canceled branch that awaits a shielded task or an ``asyncio.gather`` of calls, and in a branch that awaits
-    other branches after the function has unwound."""
+    inside a ``TaskGroup``, and in code that awaits no journal call, but an event or a queue."""
 
     _outranks_cancel = False  # a function that is stopped or restarted still gets a cancel that is due
 

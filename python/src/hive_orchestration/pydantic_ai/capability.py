@@ -32,6 +32,7 @@ from .identity import current_run, entry_name, identified, is_in_function_code, 
 from .inputs import DepsKey
 from .options import METADATA_KEY, StepOptions, checked_options
 from .results import ResultCodec
+from .sessions import closed_on_host
 from .steps import Settings, StepBackend
 from .tokens import emit_tokens, may_stream
 
@@ -163,6 +164,7 @@ class HiveDurability(BaseDurabilityCapability[Any]):
         the application defines, because its tools would run again in every replay."""
         if self.in_durable_context:
             toolset.apply(_check_toolset)
+            toolset = toolset.visit_and_replace(closed_on_host)
         return super().get_wrapper_toolset(toolset)
 
     @property

@@ -28,7 +28,6 @@ from ..base.forks import renew_in_children
 from ..base.loop_thread import LoopThread
 from ..context import current
 from ..context.held_end import held_ends
-from ..durable.event_loop.activity import take_over
 from ..durable.links import relay
 from ..durable.links.link import Link
 from ..reports.encoding import Report
@@ -311,6 +310,5 @@ class Child:
     def _loop(self) -> asyncio.AbstractEventLoop:
         if self._loop_thread is None:
             self._loop_thread = LoopThread("hive-async")
-            take_over(self._loop_thread.loop)
-            self._loop_thread.loop.set_default_executor(self._thread_jobs)
+            self._thread_jobs.serve(self._loop_thread.loop)
         return self._loop_thread.loop

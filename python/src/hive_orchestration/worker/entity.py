@@ -1,22 +1,18 @@
 """Carries the running function of an entity from one attempt to the next.
 
-All attempts of a kept entity run in one asyncio task, because task groups and the tokens of context variables belong to
-a task. Each attempt enters and leaves the package's own hooks, and between them continues the paused function.
+A kept entity is an event loop that nobody runs. All its attempts run in one task of the worker's loop, whose context
+variables the function shares. Each attempt enters and leaves the package's own hooks, and between them runs that loop.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextvars
-import inspect
 import marshal
-from collections.abc import Coroutine
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from ..base.awaiters import variables_of
 from ..context import current
-from ..durable.event_loop.pausing import Pausable
 from ..durable.machine.protocol import Fate
 from ..reports.encoding import Report
 
@@ -28,11 +24,10 @@ _BYTES_PER_ENCODED_BYTE = 10  # measured with small messages, and with states th
 
 
 class KeptEntity:
-    """One call of an async function that may turn out to be an entity. Use it on the function's event loop."""
+    """One call of an async function that may turn out to be an entity. Use it on the worker's event loop."""
 
-    def __init__(self, run: Any, coroutine: Coroutine[Any, Any, Any]) -> None:
-        """Make it in the function's task, inside the hooks. Each ``run`` is a ``worker.run.Run``."""
-        self.function = Pausable(coroutine)
+    def __init__(self, run: Any) -> None:
+        """Make it in the attempt's task, inside the hooks. Each ``run`` is a ``worker.run.Run``."""
         self.first = run
         """The function's ``ctx``."""
         self.latest = run
@@ -41,32 +36,25 @@ class KeptEntity:
         self.size = 0
         """The estimated bytes of the function at its latest pause."""
         self._spec_bytes = 0
-        self._task = asyncio.current_task()
         self._hooks_variables = dict(contextvars.copy_context())
-
-    @staticmethod
-    def may_be(run: Any, called: object) -> bool:
-        """Whether the function, whose call has returned ``called``, could serve messages and be kept between them."""
-        can_serve = run.function.is_async and inspect.iscoroutine(called) and run.function.signature.accepts("state")
-        return can_serve and run.can_keep_function()
 
     @property
     def calls(self) -> ContextCalls:
-        """The function's journal calls. It has made some if it has ever paused."""
+        """The function's journal calls."""
         calls: ContextCalls = self.first._durable
         return calls
 
     def can_pause(self) -> bool:
         """Call while the function waits. If it has replaced a hook's variable, such as the current span, then only a
         replay can derive that value from the next attempt's."""
-        variables = variables_of(self._task)
-        if variables is None or self.first._is_canceled or not self.latest.can_keep_function():
+        if (task := self.latest.task) is None or self.first._is_canceled or not self.latest.can_keep_function():
             return False
+        variables = task.get_context()
         return all(variables.get(variable) is value for variable, value in self._hooks_variables.items())
 
     def has_paused(self, run: Any) -> bool:
         """Whether this attempt has ended with the function still in memory."""
-        return self.function.is_paused and run is self.latest
+        return self.calls.caller.is_kept and run is self.latest
 
     def suspension(self) -> Report:
         """The last report of such an attempt."""
@@ -96,7 +84,7 @@ class KeptEntity:
             return run.policy() == machine.policy and machine.can_resume(page)
 
     def resume(self, run: Any) -> ContextCalls:
-        """Moves the journal to a new attempt. Call it inside that attempt's hooks, and then await :attr:`function`."""
+        """Moves the journal to a new attempt. Call it inside that attempt's hooks, and then resume its caller."""
         self.latest = run
         current.set(self.first)
         self._hooks_variables = {variable: variable.get(None) for variable in self._hooks_variables}
@@ -109,7 +97,7 @@ class KeptEntity:
         """Raises Suspended in the function. As after any suspension, nothing that it does then changes the run."""
         current.set(self.first)
         with suppress(BaseException), self.first._function_code():
-            await self.function
+            await self.calls.caller.resume()
         with suppress(asyncio.CancelledError):
             await self.calls.caller.finish_async(None, lambda _: Fate.RETRIED)
         self.calls.replayer.stop()

@@ -10,7 +10,8 @@ import time
 import traceback
 from typing import TYPE_CHECKING, Any
 
-from ..base.interpreter import frames_of
+from ..base.interpreter import frames_of, waiter_of
+from ..durable.event_loop.tasks import function_task_of
 from .monitor import Monitor
 from .monitor_process import GRACE_SECONDS
 
@@ -101,7 +102,8 @@ class Handler:
     def stack(self) -> str:
         """Lines to append to a log message: the stack of its thread, or on its event loop that of its task."""
         if self.task is not None and self.thread_id == threading.get_ident():
-            stack = traceback.StackSummary.extract((one, one.f_lineno) for one in frames_of(self.task))
+            task = function_task_of(waiter_of(self.task)) or self.task
+            stack = traceback.StackSummary.extract((one, one.f_lineno) for one in frames_of(task))
         else:
             frame = sys._current_frames().get(self.thread_id)
             stack = traceback.StackSummary() if frame is None else traceback.extract_stack(frame)

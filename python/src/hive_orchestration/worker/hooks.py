@@ -24,7 +24,6 @@ from typing import Any
 from ..base import framework
 from ..context import Context
 from ..context.tracing import continuing_trace, has_opentelemetry
-from ..durable.drivers.places import in_hook
 from .capture import capturing, capturing_all_threads
 from .options import WorkerOptions
 
@@ -174,7 +173,6 @@ async def enter_hooks_async(
     """The same for an async function."""
     watch = SwallowWatch(swallowed)
     stack.push(watch.outside_hooks)
-    in_hook.set(True)
     for hook in hooks:
         manager = hook(context)
         if isinstance(manager, OnLoop):
@@ -182,7 +180,6 @@ async def enter_hooks_async(
         else:
             stack.enter_context(manager)
         stack.push(watch.inside_hook)
-    in_hook.set(False)
 
 
 def _framework_scope(installed: framework.Framework, run: Any) -> Any:

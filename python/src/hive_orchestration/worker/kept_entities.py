@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from ..durable.event_loop.activity import unowned_variables
+from ..durable.drivers.places import unowned_variables
 from ..reports.encoding import Report
 from .entity import KeptEntity
 from .run import Run
@@ -66,7 +66,7 @@ class KeptEntities:
                 entity.is_memory_short = self._should_shrink(entity)
                 run.continue_entity(entity)
                 await self._attempt(run)
-            if entity.function.is_paused:
+            if entity.calls.caller.is_kept:
                 await entity.unwind()
             elif not entity.latest.stop_reason:  # the watchdog finds a stopped attempt's leftovers through its entity
                 entity.first.forget_entity()

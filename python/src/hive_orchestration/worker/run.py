@@ -22,7 +22,6 @@ from ..durable.checks.creates import FunctionCode
 from ..durable.checks.stalls import stalls
 from ..durable.drivers.function_end import fate_after, final_ending, with_last_note
 from ..durable.drivers.replayer import Replayer
-from ..durable.event_loop.activity import Activity, watch
 from ..durable.links.link import Link, NodeLink
 from ..durable.machine.policy import Mode, Policy
 from ..durable.machine.protocol import OWN_END
@@ -71,7 +70,6 @@ class Run(CountingContext):
 
     __slots__ = (
         "__weakref__",
-        "_activity",
         "_cache_warning",
         "_change_marks",
         "_files",
@@ -135,7 +133,6 @@ class Run(CountingContext):
         self._has_misfit = False  # the payload does not fit the function
         self._needs_workflow = ""  # why the function, which is a task, would have to be a workflow
         self._published: Optional[TaskValues] = None
-        self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
         self._host = host
         self.failure: Optional[BaseException] = None
@@ -223,9 +220,6 @@ class Run(CountingContext):
             report = await self._finish_async(None, failure)
         finally:
             self.task = None
-            if self._activity is not None:
-                self._activity.release()
-                self._activity = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
         if checked and report.kind == "completed":
@@ -343,7 +337,7 @@ class Run(CountingContext):
         page = self._assignment.get("journal", {})
         link, rules = self._new_link(), self._rules()
         replayer = Replayer(self, link, page, rules, lambda: self.entity is not None and self.entity.can_pause())
-        calls = self._durable = ContextCalls(replayer, self.function.signature, self.task, self.thread_id)
+        calls = self._durable = ContextCalls(replayer, self.function.signature, self.thread_id)
         self._watch_for_stalls()
         self.note_cancel = replayer.note_cancel
         if self.stop_reason:
@@ -435,8 +429,6 @@ class Run(CountingContext):
             self._complete_journal()
             if not is_workflow and has_history(self._assignment):  # its code could repeat effects, or end the run
                 self._stop_task(RUN_ON_TASK)
-        if is_workflow and function.is_async:
-            self._activity = watch(self)
         if "step_name" in self._assignment or self._assignment.get("inputs"):
             inputs = self._results_of_needs()
             with self._naming_files():
@@ -449,11 +441,12 @@ class Run(CountingContext):
                 raise
         if "cache" in spec:
             self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, spec)
-        called = function.function(**arguments)
-        if is_workflow and KeptEntity.may_be(self, called):
-            self.entity = KeptEntity(self, called)
-            return self.entity.function
-        return called
+        if not (is_workflow and function.is_async):
+            return function.function(**arguments)
+        if function.signature.accepts("state") and self.can_keep_function():  # it may serve messages
+            self.entity = KeptEntity(self)
+        calls: Any = self._hive_calls()
+        return calls.caller.run(functools.partial(function.function, **arguments))
 
     def continue_entity(self, entity: KeptEntity) -> None:
         """This attempt is to continue a kept function, instead of calling it anew."""
@@ -471,7 +464,7 @@ class Run(CountingContext):
         self._watch_for_stalls()
         if self.stop_reason:
             calls.replayer.stop()
-        return entity.function
+        return calls.caller.resume()
 
     def _latest(self) -> Run:
         latest: Run = self.entity.latest if self.entity is not None and self.entity.first is self else self

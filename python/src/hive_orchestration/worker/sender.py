@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from threading import Lock
 from typing import Any, Protocol
 
-from ..base.running_loop import running_loop
+from ..base.running_loop import host_loop
 from ..durable.event_loop.turns import call_after_turns
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.exchange import Request
@@ -71,7 +71,7 @@ class Sender:
 
     def send_soon(self, *, is_only_task: bool) -> None:
         """Has the outbox sent. An event loop that runs the worker's only task does that itself."""
-        loop = running_loop() if is_only_task else None
+        loop = host_loop() if is_only_task else None
         if loop is None:
             self.outbox.hand_over()
         else:

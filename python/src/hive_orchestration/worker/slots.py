@@ -21,7 +21,6 @@ from typing import Any, Callable, Deque, Dict, Iterable, List, Optional, Set
 from ..base.loop_thread import LoopThread
 from ..base.running_loop import separate_loop
 from ..context import current
-from ..durable.event_loop.activity import take_over
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
 from .handlers import Handler, Handlers
@@ -349,8 +348,7 @@ class Slots:
         with self._lock:
             if self._loop_thread is None:
                 self._loop_thread = LoopThread("hive-async")
-                take_over(self._loop_thread.loop)
-                self._loop_thread.loop.set_default_executor(self.thread_jobs)
+                self.thread_jobs.serve(self._loop_thread.loop)
             return self._loop_thread.loop
 
 

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any, TypeVar
 
 from ..base.framework import call_in_scope
 from ..base.running_loop import separate_loop
 from ..context import Context, current
-from ..durable.drivers.places import step_jobs
-from ..durable.event_loop.activity import watched_job
+from ..durable.drivers.places import in_step, step_jobs
 
 _Result = TypeVar("_Result")
 
@@ -23,8 +24,20 @@ class ThreadJobs(ThreadPoolExecutor):
         self._owners: dict[Future[Any], Context | None] = {}
         self._size = self._max_workers
 
+    def serve(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Becomes the loop's default executor, and has the worker watch the loop's jobs in other thread pools too."""
+        loop.set_default_executor(self)
+        run = loop.run_in_executor
+
+        def run_watched(executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
+            is_thread_pool = type(executor) is ThreadPoolExecutor  # a subclass may pickle the function
+            return run(executor, _watched(func) if is_thread_pool else func, *args)
+
+        with suppress(AttributeError):  # its class is written in C
+            setattr(loop, "run_in_executor", run_watched)  # noqa: B010 - type checkers refuse the assignment
+
     def submit(self, function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> Future[_Result]:
-        job = super().submit(watched_job(call_in_scope), function, *args, **kwargs)
+        job = super().submit(_watched(call_in_scope), function, *args, **kwargs)
         self._owners[job] = current.get(None)
         job.add_done_callback(self._owners.pop)
         if (jobs := step_jobs.get()) is not None:
@@ -47,3 +60,14 @@ class ThreadJobs(ThreadPoolExecutor):
             callback()
         else:
             job.add_done_callback(lambda _: self.call_after(task, callback))
+
+
+def _watched(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Wraps a job for another thread, so that the worker notices if it outlives the calling task's stop."""
+    owner, step = current.get(None), in_step.get()
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        with (owner or Context())._hive_handler(step if hasattr(step, "hung_at") else None, is_async=False):
+            return function(*args, **kwargs)
+
+    return call

@@ -17,7 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 from ..base.awaiters import chain_of
 from ..client.nested_waits import unfinished_of
-from ..durable.event_loop.activity import unowned_variables
+from ..durable.drivers.places import unowned_variables
+from ..durable.event_loop.turns import running_task
 from ..errors import HiveError
 from .background_log import background_log
 from .handlers import HUNG_LINE, Handler, Handlers
@@ -160,7 +161,7 @@ class Watchdog:
         # The node may send a returned task back here, so the returns slow down while the loop stays blocked.
         patience = min(max(seconds / 10, _RETURN_SECONDS_MIN), _RETURN_SECONDS_MAX)
         self._give_back(self._slots.take_unstarted(patience), LOOP_BLOCKED)
-        task = asyncio.current_task(self._slots.loop_if_any())
+        task = None if (loop := self._slots.loop_if_any()) is None else running_task(loop)
         chain = chain_of(task) if task is not None else []
         known = [one for one in running if one.task in chain]
         blockers = known or [one for one in running if one.task is not None]

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import contextvars
 import functools
 import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from inspect import Parameter
 from typing import Any, NoReturn
 
 from ...authoring.tasks import TaskFunction
-from ...base.running_loop import running_loop
+from ...base.running_loop import host_loop, running_loop
 from ...context import TaskStoppedError
 from ...errors import InvalidArgumentError
 from ...messages.entries import APPROVAL, ASK, STEP, TIMEOUT, Key
@@ -29,6 +27,7 @@ from ..drivers.restarts import Restart
 from ..drivers.shields import shield_here
 from ..event_loop.looping import LoopDriver
 from ..event_loop.pending import PendingCall
+from ..event_loop.tasks import Root
 from ..machine.calls import Call, CancelReached, Group, Wait
 from ..machine.findings import ORDER, USAGE, named
 from ..machine.guards import GuardOrder
@@ -39,17 +38,22 @@ from .groups import Siblings, note_call
 from .handles import Handle, Member, Read, all_values
 
 _LATE_CALLS_MAX = 1000  # of one branch, after the function's end
+_OTHER_LOOP = (
+    "a journal call is made on an event loop that is not the workflow's own, as in a hook or under asyncio.run; declare"
+    " the workflow as async def, and make the call in its own code"
+)
 _NO_ARGUMENTS = fingerprint((), {})
 
 
 class Caller:
     """Passes journal calls to the machine, and chooses each one's driver: the running event loop's, or the thread."""
 
-    def __init__(self, replayer: Replayer, main: asyncio.Task[Any] | None, thread: int, *, is_direct: bool) -> None:
-        """``main`` runs an async function, and ``thread`` a plain one. Unless the call ``is_direct``, :meth:`finish`
-        or :meth:`finish_async` must follow."""
+    def __init__(self, replayer: Replayer, thread: int, *, is_direct: bool) -> None:
+        """``thread`` runs a plain function. Unless the call ``is_direct``, :meth:`finish` or :meth:`finish_async` must
+        follow."""
         self.replayer = replayer
-        self.main = main
+        self.main: Root | None = None
+        """The task that runs an async function."""
         self.drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
         self.skipped_cleanup = ""
         """Names the first call in an exception handler that the task's cancel has refused, if that is an error."""
@@ -57,11 +61,11 @@ class Caller:
         """The highest number that the function had received when it made a call that needs a record."""
         self._machine = replayer.machine
         self._thread = thread or threading.get_ident()
-        self._watches_loops = not is_direct
+        self._is_attempt = not is_direct
+        self._hosted: dict[object, LoopDriver] = {}  # the drivers that run functions, by their host
         self._reads: dict[Call, Read] = {}
         self._late_calls: defaultdict[object, int] = defaultdict(int)
         self._guards = GuardOrder()
-        replayer.before_unwinding(self._prepare_unwinding)
 
     def driver(self) -> LoopDriver | None:
         """The driver of the running event loop; None where no loop runs. Every journal call begins here."""
@@ -71,21 +75,53 @@ class Caller:
             return None
         driver = self.drivers.get(loop)
         if driver is None:
-            main = self.main if self.main is not None and self.main.get_loop() is loop else None
             with self.replayer.lock:
-                driver = self.drivers[loop] = LoopDriver(self.replayer, main, is_direct=not self._watches_loops)
+                driver = self.drivers[loop] = LoopDriver(self.replayer, is_guest=True)
+        if driver.loop.is_guest and self._is_attempt and not self._is_in_step():
+            self.replayer.note(USAGE, _OTHER_LOOP)
+            self.replayer.raise_if_over()
         return driver
 
-    def tell_main_driver(self, action: Callable[[LoopDriver], None]) -> None:
-        """Calls ``action`` soon on the loop of an async function, unless that has finished. For any thread."""
+    async def run(self, function: Callable[[], Awaitable[Any]]) -> Any:
+        """Calls an async function on the workflow's own event loop, and gives its outcome. Raises Suspended if it is
+        kept as an entity."""
+        driver = self._own_driver()
+        if running_loop() is driver.loop or self._is_in_step():  # a direct call inside another
+            return await function()
+        root = driver.start(function)
+        self.main = self.main or root
+        return await root.join()
 
-        def tell() -> None:
-            if self.main is not None and (driver := self.driver()) is not None:
-                action(driver)
+    @property
+    def is_kept(self) -> bool:
+        """Whether the function has stayed in memory at the end of its latest attempt."""
+        return any(driver.kept is not None for driver in self._hosted.values())
 
-        if (main := self.main) is not None and not main.done():
-            with suppress(RuntimeError):  # the loop is closed
-                main.get_loop().call_soon_threadsafe(tell, context=contextvars.Context())
+    async def resume(self) -> Any:
+        """Like :meth:`run`, for a function that :attr:`is_kept`."""
+        assert self.main is not None
+        self.go_on()
+        return await self.main.join()
+
+    def go_on(self) -> None:
+        """See :meth:`LoopDriver.go_on`."""
+        self._own_driver().go_on()
+
+    def wake_drivers(self) -> None:
+        """Makes the drivers ask the machine again. For any thread."""
+        with self.replayer.lock:
+            for driver in self.drivers.values():
+                driver.wake()
+
+    def _own_driver(self) -> LoopDriver:
+        if (driver := self._hosted.get(host := host_loop())) is None:
+            with self.replayer.lock:
+                driver = self._hosted[host] = LoopDriver(self.replayer, is_guest=False)
+                self.drivers[driver.loop] = driver
+        return driver
+
+    def _is_in_step(self) -> bool:
+        return getattr(in_step.get(), "replayer", None) is self.replayer
 
     def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         """Identifies a call's arguments; empty if the journal has no digests."""
@@ -109,6 +145,7 @@ class Caller:
         thread = 0 if threading.get_ident() == self._thread else threading.get_ident()
         if machine.ending is not None and driver is None and not thread and sys.exc_info()[1] is None:
             self._warn_of_missed_suspension()
+        is_first_thread = thread and not machine.is_threaded
         try:
             with replayer:
                 if machine.ending or replayer.restart or in_step.get():
@@ -121,6 +158,8 @@ class Caller:
             if Phase.CLOSING <= machine.phase < Phase.ENDED:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
+        if is_first_thread:  # results no longer wait for this thread
+            self.wake_drivers()
         if (
             driver is not None
             and (call.is_marker or self._guards.is_used)
@@ -232,8 +271,7 @@ class Caller:
 
     async def finish_async(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
         """Like :meth:`finish`, for an async function."""
-        machine, driver = self._machine, self.driver()
-        assert driver is not None
+        machine, driver = self._machine, self._own_driver()
         end = FunctionEnd(self.replayer, failure, fate_of, self._reads)
         is_canceled = isinstance(failure, asyncio.CancelledError) and machine.is_canceled
         try:
@@ -247,18 +285,12 @@ class Caller:
     def close_drivers(self) -> None:
         """Closes the drivers of all event loops. Call when the function has finished."""
         with self.replayer.lock:
-            if self._watches_loops:  # a context for direct calls goes on
+            if self._is_attempt:  # a context for direct calls goes on
                 self._reads.clear()  # or each call would be left to the garbage collector
-            self.main, self._watches_loops = None, False
+            self.main, self._is_attempt = None, False
+            self._hosted.clear()
             while self.drivers:
                 self.drivers.popitem()[1].close()
-
-    def _prepare_unwinding(self) -> None:
-        loop = running_loop()
-        if loop is not None and loop in self.drivers:
-            self.drivers[loop].unwinding.prepare()
-        if self.main is not None and self.main.get_loop() is not loop:  # the function may await this thread's job
-            self.tell_main_driver(lambda driver: driver.unwinding.prepare())
 
     def _begin_restart(self, payload: Any, driver: LoopDriver | None, *, is_of_entity: bool) -> None:
         replayer, restart = self.replayer, self.replayer.restart

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import json
 import uuid
@@ -72,16 +71,10 @@ class ContextCalls:
     """The journal calls of one attempt. With ``waits``, a call in a plain function blocks; otherwise it gives a
     handle."""
 
-    def __init__(
-        self,
-        replayer: Replayer,
-        signature: Signature | None = None,
-        main: asyncio.Task[Any] | None = None,
-        thread: int = 0,
-    ) -> None:
-        """``signature`` is None only for direct calls. :class:`Caller` describes the other arguments."""
+    def __init__(self, replayer: Replayer, signature: Signature | None = None, thread: int = 0) -> None:
+        """``signature`` is None only for direct calls. ``thread`` runs a plain function."""
         self.replayer = replayer
-        self.caller = Caller(replayer, main, thread, is_direct=signature is None)
+        self.caller = Caller(replayer, thread, is_direct=signature is None)
         self.runtime = Runtime(self.caller)
         self.undos = Undos(self.caller, self.runtime)
         self.direct = DirectCalls(self.caller)
@@ -160,7 +153,7 @@ class ContextCalls:
 
     def undo(self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any]) -> Undo:
         """See :meth:`Context.undo`."""
-        self.caller.driver()  # it must see the tasks that the block starts
+        self.replayer.refuse_in_fork()
         check_name(name)
         context, keywords = self.replayer.context, dict(kwargs)
         if getattr(function, "__self__", None) is context and function.__name__ in ("send", "ask", "call"):

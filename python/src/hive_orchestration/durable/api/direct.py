@@ -45,11 +45,14 @@ class DirectCalls:
         result = failure = None
         try:
             with FunctionCode(self._caller.replayer.context, workflow.durable):
-                result = await function()
+                result = await self._caller.run(function)
         except BaseException as raised:
             failure = raised
         try:
-            if self.count > 1 or isinstance(failure, (GeneratorExit, KeyboardInterrupt)):
+            if isinstance(failure, (GeneratorExit, KeyboardInterrupt)):
+                raise failure
+            if self.count > 1:
+                self._caller.go_on()
                 return _give(result, failure)
             return self._outcome(result, await self._caller.finish_async(failure, _final))
         finally:

@@ -14,7 +14,7 @@ from ...messages.entries import ASK, FAILED, TIMED_OUT, TIMEOUT
 from ..drivers.places import scope_here
 from ..drivers.replayer import Replayer
 from ..drivers.shields import shields_here
-from ..event_loop.pending import Pending, SlowToCancel, has_ended
+from ..event_loop.pending import Pending, has_ended
 from ..machine.calls import Call, Group
 from ..outcomes import Suspended
 from .handles import Handle
@@ -129,7 +129,7 @@ def gathered(
     return future_of(gather())
 
 
-class Race(Join, SlowToCancel):
+class Race(Join, asyncio.Future[Any]):
     """``ctx.first`` over coroutines of the function's own. Results come one at a time, so a replay has the same
     winner."""
 

@@ -86,8 +86,6 @@ class Stalls:
             with calls.replayer as machine:
                 machine.found(Finding(message, is_bug, STALL))
             in_background("hive-stalls", calls.replayer.log_warnings)
-            if is_bug:
-                calls.caller.tell_main_driver(lambda driver: driver.wake())  # even if it has made no call
 
 
 stalls = Stalls()

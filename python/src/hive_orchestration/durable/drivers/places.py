@@ -1,4 +1,4 @@
-"""Tells where code runs: in the function, a step, a hook or a scope. Each copies the task's context variables."""
+"""Tells where code runs: in the function, a step or a scope. Each copies the task's context variables."""
 
 from __future__ import annotations
 
@@ -16,9 +16,6 @@ in_step: contextvars.ContextVar[object] = contextvars.ContextVar("hive_step", de
 
 step_jobs: contextvars.ContextVar[set[object] | None] = contextvars.ContextVar("hive_step_jobs", default=None)
 """In a step on an event loop: its unfinished jobs in the worker's default executor."""
-
-in_hook: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_hook", default=False)
-"""True in the tasks and callbacks that an ``around_task`` hook starts."""
 
 in_scope: contextvars.ContextVar[Scope | None] = contextvars.ContextVar("hive_scope", default=None)
 
@@ -80,6 +77,13 @@ class Scope:
         here = branch_here()
         self.tasks = {task: None for task in self.tasks if not task.done() and task is not here}
         self.calls = [call for call in self.calls if not call.number]
+
+
+def unowned_variables() -> contextvars.Context:
+    """Context variables for a callback of the runtime itself, so that it counts as no function's code."""
+    variables = contextvars.Context()
+    variables.run(in_step.set, object())
+    return variables
 
 
 def scope_here(context: object) -> Scope | None:

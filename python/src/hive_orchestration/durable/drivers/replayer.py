@@ -19,6 +19,7 @@ from ...reports.encoding import encode_record, name_of, to_json
 from ...reports.failures import type_name
 from ..checks.bugs import TIMEOUT_ADVICE
 from ..digests import fingerprint
+from ..event_loop.tasks import Branch
 from ..links.link import HoldingLink, Item, Link, in_background, refusal_of
 from ..machine.calls import Call
 from ..machine.core import Machine
@@ -42,7 +43,7 @@ from ..machine.protocol import (
 from ..machine.waits import Agenda
 from ..outcomes import Restarted, Suspended
 from ..rules import Rules
-from .places import in_step
+from .places import branch_here, in_step
 from .restarts import Restart
 from .shields import shield_here
 
@@ -112,7 +113,6 @@ class Replayer:
         """Whether the function has no other branch on an event loop. Calling it needs the lock."""
         self._warned: set[str] = set()
         self._wakers: dict[Callable[[], None], None] = {}
-        self._prepare: Callable[[], None] | None = None
         self._steps: dict[Call, Callable[[int], Try]] = {}
         self._children: dict[Call, object] = {}
         self._is_performing = self._is_polling = self._was_interrupted = False
@@ -165,10 +165,10 @@ class Replayer:
             self.unwind(self.unwinding())
 
     def unwind(self, failure: BaseException) -> NoReturn:
-        """Raises ``failure`` in the function's code, after the drivers have prepared for it."""
+        """Raises ``failure`` in the function's code, and wakes the drivers, which unwind the other branches."""
         with self.lock:
-            if self._prepare is not None and self.machine.ending is not None:
-                self._prepare()
+            if self.machine.ending is not None and isinstance(task := branch_here(), Branch):
+                task.note_unwound()
             self._wake()
         try:
             raise failure
@@ -210,10 +210,6 @@ class Replayer:
     def add_stream_bytes(self, size: int) -> None:
         """Counts a value that a step has emitted towards the stream's limit."""
         self.stream_bytes += size
-
-    def before_unwinding(self, prepare: Callable[[], None]) -> None:
-        """Registers ``prepare`` to be called, under the lock, on each thread where :meth:`unwind` raises the ending."""
-        self._prepare = prepare
 
     def check_branches_with(self, is_alone: Callable[[], bool]) -> None:
         """Sets :attr:`is_alone`."""
@@ -501,7 +497,7 @@ class Replayer:
             del self.context
             self.machine.detach()
             self.host = self.host._replace(can_keep=lambda: False)
-            self.is_alone, self._prepare = lambda: True, None
+            self.is_alone = lambda: True
             if self.restart is not None:
                 self.restart.forget_branches()
             if self.machine.will_be_repeated:  # after a restart, a step that is being opened still runs

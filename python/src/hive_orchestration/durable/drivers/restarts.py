@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from ...context import TaskStoppedError
+from ..event_loop.tasks import Root
 from ..outcomes import Restarted
 from ..results.values import members_of
 from .places import branch_here
@@ -55,9 +56,9 @@ class Restart:
 
     @property
     def is_spreading(self) -> bool:
-        """Whether the other branches are to be unwound now, because the restarting task has ended. If a thread has
-        restarted, that is so at once, because a thread of a pool has no end to wait for."""
-        return not isinstance(self.origin, asyncio.Task) or self.origin.done()
+        """Whether the other branches are to be unwound now, because the restarting branch has ended. If a thread
+        has restarted, that is so at once, because a thread of a pool has no end to wait for."""
+        return not isinstance(self.origin, asyncio.Task) or (self.origin.done() and not isinstance(self.origin, Root))
 
     def expect(self, branches: set[object]) -> None:
         """Replaces the set of branches that are still to be unwound."""

@@ -7,7 +7,7 @@ import contextvars
 from collections.abc import Callable
 from typing import Any
 
-from ...base.interpreter import override
+from ..event_loop.tasks import Branch
 from ..machine.core import Machine
 from ..machine.findings import SHIELD
 
@@ -67,9 +67,9 @@ class HeldCancels:
         """The holds of the tasks that have left their shields, and have yet to get their cancel."""
 
     def add(self, shield: Shield) -> _Hold | None:
-        """Holds back the cancels of the current task, if there is one, as it enters ``shield``. Returns its hold."""
+        """Holds back the cancels of the current task, if it is a workflow's, inside ``shield``. Returns its hold."""
         task = asyncio.current_task()
-        if task is None:
+        if not isinstance(task, Branch):
             return None
         hold = self.by_task.get(task) or self.by_task.setdefault(task, _Hold(self, task))
         hold.shields.append(shield)
@@ -110,17 +110,15 @@ class HeldCancels:
 
 
 class _Hold:
-    """Holds back the cancels of one task, by replacing its ``cancel`` and ``uncancel``.
+    """Holds back the cancels of one task. Refusing them in the awaited future would not do: the task would raise the
+    cancel when that future is done, and skip the rest of the block."""
 
-    A task class would not do, because of task factories. Refusing the cancel in the awaited future would not do either:
-    the task would raise it when that future is done, and skip the rest of the block."""
-
-    def __init__(self, cancels: HeldCancels, task: asyncio.Task[Any]) -> None:
+    def __init__(self, cancels: HeldCancels, task: Branch) -> None:
         self.task = task
         self.shields: list[Shield] = []
         self._cancels = cancels
         self._holds_cancel = False
-        override(task, cancel=self._cancel, uncancel=self._uncancel)
+        task.hold = self
 
     def leave(self, shield: Shield) -> None:
         self.shields.remove(shield)
@@ -133,28 +131,22 @@ class _Hold:
             self.remove()
 
     def remove(self) -> None:
-        """Gives the task its own methods back."""
+        """Lets cancels reach the task again."""
         self._cancels.released.pop(self, None)
         del self._cancels.by_task[self.task]
-        override(self.task, cancel=None, uncancel=None)
+        self.task.hold = None
 
-    def _cancel(self, msg: Any = None) -> bool:
-        shield = self.shields[-1] if self.shields else None
-        if (
-            shield is None
-            or shield.machine.ending is not None
-            or shield.id in shields_here(shield.machine)
-            or self.task.done()
-        ):
-            return type(self.task).cancel(self.task, msg)
-        self._holds_cancel = True
-        return False  # a task that awaits this one then keeps its own cancel until this one has ended
+    def takes_cancel(self) -> bool:
+        if not self.shields or self.task.done():
+            return False
+        shield = self.shields[-1]
+        is_held = shield.machine.ending is None and shield.id not in shields_here(shield.machine)
+        self._holds_cancel |= is_held
+        return is_held
 
-    def _uncancel(self) -> int:
-        """Replaces ``Task.uncancel``. Outside the shields, it drops the held cancel, because a ``TaskGroup`` takes back
-        the cancel with which it has stopped its body."""
-        kind: Any = type(self.task)
+    def drops_cancel(self) -> bool:
+        """True outside the shields, where a ``TaskGroup`` takes back the cancel with which it has stopped its body."""
         if self.shields:
-            return int(kind.uncancel(self.task))
+            return False
         self.remove()
-        return int(kind.cancelling(self.task))
+        return True

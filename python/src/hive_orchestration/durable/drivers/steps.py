@@ -20,7 +20,7 @@ from typing import Any
 from ...base import framework
 from ...base.compatibility import is_outer_timeout
 from ...base.framework import await_in_scope, call_in_scope
-from ...base.running_loop import running_loop
+from ...base.running_loop import host_loop
 from ...context import Context, TaskError, TaskStoppedError, current, looked_up_in
 from ...context.ownership import is_owned_by
 from ...errors import FailedPreconditionError, InvalidArgumentError
@@ -64,7 +64,7 @@ class Body:
     is_exposed: bool
     """Whether the caller goes on after the call, and so can change the arguments before the first try."""
     turns: Turns | None
-    """The turns of an async function's event loop; None for a plain function."""
+    """The turns of the event loop that hosts an async function; None for a plain function."""
 
     def __post_init__(self) -> None:
         self.has_objects = bool(self.args or self.kwargs) and _can_change(self.args, self.kwargs)
@@ -582,8 +582,8 @@ class LoopStep(Step):
 
     def launch(self) -> None:
         assert self._step.turns is not None
-        self._loop = self._step.turns.loop
-        self._step.turns.add_start(self._start)
+        self._turns, self._loop = self._step.turns, self._step.turns.loop
+        self._turns.add_start(self._start)
 
     def _start(self) -> None:
         if not self._begin(blocks=False):
@@ -594,13 +594,11 @@ class LoopStep(Step):
         task.add_done_callback(self._forget)
 
     def _set_alarm(self, seconds: float, action: Callable[[], None]) -> None:
-        if running_loop() is not self._loop:  # another thread has canceled the handle
+        if host_loop() is not self._loop:  # another thread has canceled the handle
             super()._set_alarm(seconds, action)
             return
         self._clear_alarm()
-        variables = self._step.variables.copy()
-        variables.run(in_step.set, self)  # so that it does not count as a timer of the function
-        self._alarm = self._loop.call_later(seconds, action, context=variables)
+        self._alarm = self._turns.call_later(seconds, action)
 
     def _forget(self, task: asyncio.Future[None]) -> None:
         _tasks.discard(task)

@@ -16,7 +16,8 @@ from ..drivers.shields import HeldCancels, shield_here
 from ..machine.findings import USAGE, Finding
 from ..outcomes import Suspended
 from ..results.values import misfit_signal
-from .activity import Activity
+from .run_loop import RunLoop
+from .tasks import Root
 
 _TEXT = "a branch that nobody is awaiting has raised"
 
@@ -24,18 +25,16 @@ _TEXT = "a branch that nobody is awaiting has raised"
 class Branches:
     """Tracks a function's tasks on one event loop. Until the function ends, it reads errors without retrieving them."""
 
-    def __init__(
-        self, replayer: Replayer, activity: Activity, main: asyncio.Task[Any] | None, wake: Callable[[], None]
-    ) -> None:
-        self.main = main
+    def __init__(self, replayer: Replayer, loop: RunLoop, wake: Callable[[], None]) -> None:
+        self.main: Root | None = None
         """The task that runs the function, while the function has not ended."""
         self.callers: dict[asyncio.Task[Any], bool] = {}
         """The other tasks that have used the journal, with whether somebody was seen to await each."""
         self.held_cancels = HeldCancels(wake)
         self.errors_before_cancel: list[BaseException] = []
         self._replayer = replayer
-        self._activity = activity
-        self._own_task = main
+        self._loop = loop
+        self._closing_task: object = None
         self._logged: set[object] = set()
 
     def note_caller(self) -> asyncio.Task[Any] | None:
@@ -50,7 +49,7 @@ class Branches:
 
     def is_alone(self) -> bool:
         """Whether all of the function's code on this loop has run in its own task, which has not ended."""
-        return self.main is not None and self._activity.only_task is self.main and not self.callers
+        return self.main is not None and not self.callers and self._loop.is_quiet()
 
     def is_caller_unordered(self) -> bool:
         """Whether the calling branch makes its first call, and a replay may start it at another place among its
@@ -63,14 +62,15 @@ class Branches:
         return task is not None and bool(self.callers.get(task)) and not (task.done() or is_awaited(task))
 
     def note_end(self) -> None:
-        """Notes that the function has ended. Call it in the function's own task."""
-        self.main, self._own_task = None, asyncio.current_task()
+        """Notes that the function has ended. Call it in the task that has called the function."""
+        self.main, self._closing_task = None, asyncio.current_task()
 
     def others(self) -> list[asyncio.Task[Any]]:
         """The tasks beside the function's own, without some that have ended well."""
-        if not (self._activity.tasks or self.callers):
+        if not (self._loop.tasks or self.callers):
             return []
-        return [task for task in dict.fromkeys([*self._activity.tasks, *self.callers]) if task is not self._own_task]
+        tasks = dict.fromkeys([*self._loop.tasks, *self.callers])
+        return [task for task in tasks if task is not self._closing_task]
 
     def unfinished(self) -> list[asyncio.Task[Any]]:
         """The tasks in which code of the function can still run."""
@@ -81,12 +81,11 @@ class Branches:
         if self.main is not None:
             self.main.cancel()
 
-    def cancel_callers(self) -> None:
-        """Cancels the tasks that have used the journal, even inside shields. Call when the attempt is over."""
+    def cancel_all(self) -> None:
+        """Cancels the unfinished tasks, even inside shields. Call when the attempt is over."""
         for task in self.unfinished():
-            if task in self.callers:
-                type(task).cancel(task)
-            task.add_done_callback(_retrieve if task in self.callers else _retrieve_suspension)
+            asyncio.Task.cancel(task)
+            task.add_done_callback(_retrieve)
         self.take_errors()  # the attempt has ended before the function, which may still handle them
         self.callers.clear()
 
@@ -161,11 +160,6 @@ def _feeds_ended_gather(task: asyncio.Task[Any]) -> bool:
     return any(gathered_by(link) and link.done() for link in chain_of(task))
 
 
-def _retrieve_suspension(task: asyncio.Future[Any]) -> None:
-    if isinstance(unhandled_error_of(task), Suspended):
-        task.exception()
-
-
 def _retrieve(task: asyncio.Future[Any]) -> None:
-    if not task.cancelled() and not isinstance(failure := task.exception(), (Suspended, type(None))):
+    if not task.cancelled() and (failure := task.exception()) is not None:
         task.get_loop().call_exception_handler({"message": "a task of a durable function failed", "exception": failure})

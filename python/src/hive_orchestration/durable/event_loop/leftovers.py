@@ -13,7 +13,7 @@ import asyncio
 from collections.abc import Container, Iterable
 from typing import Any
 
-from ...base.awaiters import children_of, parts_of, variables_of
+from ...base.awaiters import children_of, parts_of
 from ...base.interpreter import waiter_of
 from ...messages.entries import STEP
 from ..api.groups import Race
@@ -108,10 +108,10 @@ class Leftovers:
 
     def _is_exposed(self, task: asyncio.Task[Any]) -> bool:
         """Whether the task waits outside all shields and steps."""
-        variables = variables_of(task)
-        if variables is None or variables.get(in_step) is not None:
+        variables = task.get_context()
+        if waiter_of(task) is None or variables.get(in_step) is not None:
             return False
-        return variables.run(shield_here, self._replayer.machine) is None
+        return variables.copy().run(shield_here, self._replayer.machine) is None
 
 
 def _passes_outcome(waiter: object, branches: Container[object]) -> bool:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ...base.interpreter import has_cancel_due
-from ...context import current
-from ..checks.outside import OutsideWork
+from ..checks.outside import TIMER_BESIDE_CALL, OutsideWork
 from ..drivers.function_end import FunctionEnd
 from ..drivers.replayer import Replayer
 from ..machine.calls import Wait
+from ..machine.findings import OUTSIDE
 from ..machine.protocol import (
     AnnounceCancel,
     Decision,
@@ -27,68 +27,72 @@ from ..machine.protocol import (
     Settled,
     Verdict,
 )
-from .activity import Activity, watch
 from .branches import Branches
 from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
-from .pausing import can_pause_here, pause_here
 from .pending import Listeners, Pending
-from .turns import turns_of
+from .run_loop import RunLoop
+from .tasks import Root
 from .unwinding import Unwinding
 
 _AT_ONCE_MAX = 16  # results between two turns; a long replay must not hold up the loop's other tasks
 
 
-class _Kept(BaseException):
-    """Wakes the task that awaits the wait of a :class:`Keep`, so that it pauses until the next attempt."""
-
-
 class LoopDriver:
-    """Drives one machine on the running event loop. Only ``wake`` and ``close`` may be called from other threads."""
+    """Drives one machine for the code on one event loop. Other threads may call only ``wake`` and ``close``."""
 
-    def __init__(self, replayer: Replayer, main: asyncio.Task[Any] | None, *, is_direct: bool) -> None:
-        """``main``: the task that runs the function, if it is on this loop. Needs the replayer's lock.
-
-        In a direct call, the function's timers and tasks cannot be told from its caller's, so none are watched."""
-        loop = asyncio.get_running_loop()
-        owner = current.get(None) if main is None else replayer.context
-        self._activity = Activity(loop, owner) if is_direct else watch(owner, has_begun=True)
-        self.turns = turns_of(loop)
-        self.branches = Branches(replayer, self._activity, main, self.wake)
+    def __init__(self, replayer: Replayer, *, is_guest: bool) -> None:
+        """``is_guest``: the code runs on the calling loop, and not through :meth:`start`. Its timers and tasks cannot
+        be told from those of other code, so none are watched. Needs the replayer's lock."""
+        self.loop = RunLoop(replayer, is_guest=is_guest)  # type: ignore[abstract]  # nobody runs or closes it
+        self.turns = self.loop.turns
+        self.branches = Branches(replayer, self.loop, self.wake)
         self.listeners = Listeners(replayer, self.branches)
         self.agenda = self.listeners.agenda
         self.is_idle = False
-        """Whether the function is at rest, and has got no result since. Only outside work can then wake its code."""
+        """Whether the function is at rest, and only work that a replay cannot order can wake its code."""
         self._replayer = replayer
         self._machine = replayer.machine
         self._host = replayer.host._replace(objection=self._objection, can_keep=self._can_keep)
-        self._is_direct = is_direct
-        self._outside_work: OutsideWork | None = None
-        self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
+        self._outside = OutsideWork(self.loop)
+        self._unwinding = Unwinding(self.listeners, self.turns)
         self._reviews: list[Callable[[], bool]] = []
-        self._is_scheduled = self._is_paused = False
-        self._rounds = self._at_once_count = 0
+        self._is_paused = False  # the function has ended or is kept, and its caller has yet to say what follows
+        self._at_once_count = 0
         self._timer: asyncio.TimerHandle | None = None
+        self._on_pause: Callable[[], None] | None = None
+        self.kept: Pending | None = None
+        """The future that a kept entity awaits."""
         # These are for the function's end.
         self._end: FunctionEnd | None = None
         self._awaits_cleanup = False
         self._leftovers: Leftovers | None = None
         self._dropped_errors: list[BaseException] = []
-        self._finished = loop.create_future()
+        self._finished: asyncio.Future[None] | None = None
         replayer.subscribe(self.wake)
-        replayer.check_branches_with(self.listeners.is_only_wait)
 
-    @property
-    def _outside(self) -> OutsideWork | None:
-        """The watcher of outside work; None in a direct call. It is made on demand, because few functions need it."""
-        if self._outside_work is None and not self._is_direct:
-            self._outside_work = OutsideWork(self.listeners, self._activity)
-        return self._outside_work
+    def start(self, function: Callable[[], Awaitable[Any]]) -> Root:
+        """Calls the function on :attr:`loop`. When it has ended, :meth:`finish` or :meth:`go_on` must follow."""
+        root = Root(function, self.loop)
+        root.add_done_callback(self._hand_back)
+        if self.branches.main is None:
+            self.branches.main = root
+            self._replayer.check_branches_with(self.listeners.is_only_wait)
+        return root
+
+    def go_on(self) -> None:
+        """Goes on after a function has ended or was kept. A kept one gets Suspended unless the machine has resumed."""
+        pending, self.kept, self._is_paused = self.kept, None, False
+        if pending is not None:
+            with self._replayer.lock:
+                if self._machine.deliver_at_once(pending.wait, time.monotonic()):
+                    pending.resolve()
+                else:
+                    self.listeners.restore(pending)
+        self.wake()
 
     def wake(self) -> None:
         """Makes the driver ask the machine again, once the code is at rest."""
-        if not self._is_scheduled:
-            self._is_scheduled = True
-            self.turns.add(self._turn)
+        self.loop.call_at_rest(self._at_rest)
 
     def review_at_rest(self, review: Callable[[], bool]) -> None:
         """Calls ``review`` without the lock whenever the code is at rest, until it returns False."""
@@ -103,32 +107,17 @@ class LoopDriver:
             return False
         if not branches.is_alone() or self._reviews or branches.held_cancels.released:
             return False
-        if asyncio.current_task(self.turns.loop) is not branches.main or has_cancel_due(branches.main):
+        if asyncio.current_task() is not branches.main or has_cancel_due(branches.main):
             return False
         with self._replayer.lock:
             return self._machine.deliver_at_once(wait, time.monotonic())
 
-    async def wait_or_pause(self, pending: Pending, pause: Pause, on_pause: Callable[[], None]) -> Any:
-        """The result of ``pending``, which may come in a later attempt. Calls ``on_pause`` as each attempt ends."""
-        if not can_pause_here():
-            return await pending
-        with self._replayer.lock:
-            self._machine.offer_pause(pause)
-        while True:
-            try:
-                try:
-                    return await pending
-                except _Kept as kept:
-                    kept.__traceback__ = None  # its frames refer to the future, which has the exception
-                on_pause()
-                await pause_here()
-            finally:
-                self._is_paused = False
-                self.wake()
-            self._replayer.raise_if_over()
-            if self.deliver_at_once(pending.wait):
-                return pending.read()
-            pending = Pending(self.listeners, self.wake, pending.wait, pending.read)
+    def offer_pause(self, pause: Pause, on_pause: Callable[[], None]) -> None:
+        """Lets the function stay in memory if it is suspended at this wait. Calls ``on_pause`` as each attempt ends."""
+        if asyncio.current_task() is self.branches.main:
+            self._on_pause = on_pause
+            with self._replayer.lock:
+                self._machine.offer_pause(pause)
 
     async def finish(self, end: FunctionEnd, *, is_canceled: bool) -> None:
         """After the function's end: waits for its unfinished work, and ends the tasks that it has left.
@@ -138,73 +127,92 @@ class LoopDriver:
         self.branches.note_end()
         self._end, self._awaits_cleanup = end, is_canceled
         if (restart := self._replayer.restart) and end.failure is None:
-            self._awaits_cleanup |= restart.origin is not asyncio.current_task()
-        holds_cancel = self.branches.held_cancels.take()  # no call is left for it to reach
-        self.wake()
+            self._awaits_cleanup |= not isinstance(restart.origin, Root)
+        self._finished = asyncio.get_running_loop().create_future()
+        self.go_on()
         try:
             await self._finished
         finally:
             with self._replayer as machine:
                 machine.conclude(has_failed=True)  # in case the attempt has ended first, or this task is canceled
             self._look_again_after(None)
-            self.unwinding.close()
-            self.branches.cancel_callers()
-        if holds_cancel and self._is_direct:  # it was meant for the caller of a direct call
-            raise asyncio.CancelledError
+            self._unwinding.close()
+            self.branches.cancel_all()
 
     def close(self) -> None:
-        """Stops watching the loop when the function has finished. The driver stays subscribed only for futures that are
-        still awaited. Needs the replayer's lock."""
-        self._activity.release()
-        if not self.listeners.awaited or self._is_direct:
+        """Call when the function has finished. The driver stays subscribed only for futures that are still awaited.
+        Needs the replayer's lock."""
+        self._is_paused = False
+        if not self.listeners.awaited or self.loop.is_guest:
             self._replayer.unsubscribe(self.wake)
-        if not self._is_direct:  # neither is needed after the function's end, and both refer back to this driver
-            self._host = self._replayer.host
+        if not self.loop.is_guest:  # none is needed after the function's end, and all refer back to this driver
+            self._host, self._on_pause = self._replayer.host, None
             self.branches.held_cancels.close()
 
+    def _hand_back(self, root: Root) -> None:
+        self._is_paused = True
+        root.release()
+
     def _objection(self, decision: Decision) -> Objection | None:
-        if self._outside_work is None and self.listeners.is_only_wait():
+        if decision is Decision.PROCEED or self.branches.is_alone():
             return None
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
-        objection = None if self._outside is None else self._outside.objection(decision)
-        if decision is not Decision.SUSPEND or self.branches.main is None:
-            return objection
-        seconds, findings = objection or Objection()
-        return objection if seconds else Objection(0.0, [*findings, *self.branches.report_errors()])
+        objection = self._outside.objection()
+        if objection is None and decision is Decision.SUSPEND and self.branches.main is not None:
+            return Objection(0.0, self.branches.report_errors())
+        return objection
 
     def _can_keep(self) -> bool:
-        if self._is_direct or self.branches.main is None or not self._replayer.host.can_keep():
+        branches = self.branches
+        if branches.main is None or not self._replayer.host.can_keep():
             return False
-        if self.branches.is_alone():
+        if branches.is_alone():
             return True
-        return self._outside is not None and self._outside.is_absent() and not self.branches.has_errors()
+        return len(branches.unfinished()) == 1 and not (self._outside.is_pending() or branches.has_errors())
 
-    # ---- turns
+    # ---- at rest
 
-    def _turn(self) -> None:
-        self._is_scheduled, self._at_once_count = False, 0
+    def _at_rest(self) -> None:
         if self._is_paused:
             return
         replayer, machine = self._replayer, self._machine
-        if machine.ending is None and not self.turns.is_at_rest(self._activity, self._rounds):
-            self._rounds += 1
-            self.wake()
-            return
-        self._rounds, self.is_idle = 0, False
+        self._at_once_count, self.is_idle = 0, False
         if self.listeners.is_spreading_cancel:
             self.listeners.end_spreading()
         if self._reviews:
             self._reviews = [review for review in self._reviews if review()]
+        has_outside_work = self._outside.is_pending()
+        if has_outside_work and machine.ending is None:  # it may end without a journal call
+            self.loop.call_at_rest(self._at_rest, wakes=False)
         with replayer.lock:
-            if self._activity.tasks or self.branches.callers:
+            if self.loop.tasks or self.branches.callers:
                 self.branches.review_errors()
-            if not self._moves_branches():
+            if not (self._moves_branches() or (has_outside_work and self._holds_result())):
                 self._follow(replayer.at_rest(self.agenda, self._host))
         if replayer.warnings:
             replayer.log_warnings()
-        if machine.ending is not None and not self._is_paused:
-            self.unwinding.for_ending()
+        if self.kept is not None and self._on_pause is not None:
+            self._on_pause()
+        elif machine.ending is not None:
+            self._unwind(has_outside_work=has_outside_work)
+
+    def _unwind(self, *, has_outside_work: bool = False) -> None:
+        if self._unwinding.for_ending(has_outside_work=has_outside_work):
+            self.wake()
+
+    def _holds_result(self) -> bool:
+        """Whether the next result must wait for the function's jobs, so that every replay sees the two in one order.
+        No such order exists for a timer, or for jobs that make journal calls themselves."""
+        machine = self._machine
+        if machine.ending is not None or not self.listeners.awaited:
+            return False
+        if self.loop.has_timer():
+            self._replayer.note(OUTSIDE, TIMER_BESIDE_CALL)
+            return False
+        may_matter = machine.phase < Phase.CLOSING or self.branches.held_cancels.has_shielded_tasks()
+        has_order = may_matter and not machine.is_threaded
+        return has_order and machine.has_result(self.agenda) and self._waits_for_outside_work()
 
     def _moves_branches(self) -> bool:
         """Brings held cancels, a restart and the function's end to asyncio's tasks, before the next result. Returns
@@ -214,7 +222,7 @@ class LoopDriver:
         if not has_duties or machine.phase > Phase.CLOSING or machine.is_passing_guard(self.agenda):
             return False
         ends_listeners = self._end is None or self._awaits_cleanup  # otherwise the function's end cancels them
-        if held_cancels.deliver() or (restart and self.unwinding.for_restart(restart, ends_listeners=ends_listeners)):
+        if held_cancels.deliver() or (restart and self._unwinding.for_restart(restart, ends_listeners=ends_listeners)):
             self.wake()
             return True
         return self._end is not None and self._close(self._end)
@@ -223,26 +231,30 @@ class LoopDriver:
         if self._machine.actions:
             self._replayer.perform()
         if type(verdict) is Deliver:
-            if self._activity.timers and self._outside is not None and self.listeners.awaited:
-                self._outside.note_result()
             self.listeners.deliver(verdict.waits)
             self.wake()
         elif type(verdict) is Idle:
-            self.is_idle = not self._is_direct
+            has_order = self.loop.has_only_ordered_jobs() and not self._machine.is_threaded
+            self.is_idle = not (self.loop.is_guest or has_order)
             if verdict.seconds is not None or self._timer is not None:
                 self._look_again_after(verdict.seconds)
         elif type(verdict) is Keep:
-            self._is_paused = True
-            self.listeners.awaited[verdict.wait].reject(_Kept())
+            self._keep(self.listeners.awaited[verdict.wait])
         elif type(verdict) is AnnounceCancel:
             self.listeners.spread_cancel()
             self.wake()
         elif type(verdict) is Settled and self._end is not None:
             self._conclude(self._end)
-        elif type(verdict) is End and self._end is not None and not self._finished.done():
+        elif type(verdict) is End and self._finished is not None and not self._finished.done():
             if self._machine.ending is not None:  # the branches must get it before they are canceled
-                self.unwinding.for_ending()
+                self._unwind()
             self._finished.set_result(None)
+
+    def _keep(self, pending: Pending) -> None:
+        assert self.branches.main is not None
+        self.listeners.remove(pending)
+        self.kept = pending
+        self._hand_back(self.branches.main)
 
     def _look_again_after(self, seconds: float | None) -> None:
         if self._timer is not None:
@@ -294,9 +306,9 @@ class LoopDriver:
         self._follow(self._replayer.at_rest(self.agenda, self._host))
 
     def _waits_for_outside_work(self) -> bool:
-        """Whether the function's end must wait for outside work, or that work has ended the attempt. If it must wait,
-        this sets a timer to look again."""
-        seconds, findings = (self._outside and self._outside.hold()) or Objection()
+        """Whether there is outside work to wait for, or that work has ended the attempt. If the wait goes on, this sets
+        a timer to look again."""
+        seconds, findings = self._outside.objection() or Objection()
         with self._replayer as machine:
             for finding in findings:
                 machine.found(finding)

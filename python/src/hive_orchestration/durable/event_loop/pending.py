@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-import functools
 import itertools
-from collections.abc import Callable, Generator, Iterable
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from ...base.awaiters import is_awaited
-from ...base.interpreter import callbacks_of, calling_module, on_ensure_future, override, unhandled_error_of, waiter_of
+from ...base.interpreter import callbacks_of, calling_module, waiter_of
 from ...messages.entries import SIGNAL
 from ..api.handles import Handle, Member, Read
 from ..drivers.places import Scope, in_scope, in_step
@@ -24,11 +23,7 @@ from ..machine.waits import Agenda
 from ..outcomes import Suspended
 from ..results.values import is_withdrawal
 from .branches import Branches
-
-if TYPE_CHECKING:
-    _Future = asyncio.Future[Any]
-else:
-    _Future = asyncio.Future
+from .tasks import Branch
 
 _COMPARED_MAX = 100  # so that very many branches take linear time
 _LOSER = (
@@ -50,7 +45,7 @@ class Listeners:
         self.last_canceler: Scope | None = None
         """The scope that has made the latest cancel of a journal call."""
         self._late: list[Pending] = []
-        self._unread: dict[str, asyncio.Task[Any]] = {}  # by name: the loser of a race that has taken a signal
+        self._unread: dict[str, tuple[Branch, int]] = {}  # by name: a race's loser with a signal, and its read count
         self._ignoring: set[asyncio.Task[Any] | None] = set()  # those that have awaited no call since
 
     def add(self, pending: Pending) -> None:
@@ -82,6 +77,11 @@ class Listeners:
             self.replayer.machine.unwatch(pending.watched, self.agenda)
         return True
 
+    def restore(self, pending: Pending) -> None:
+        """Undoes :meth:`remove`. Needs the replayer's lock."""
+        self.awaited[pending.watched] = pending
+        self.replayer.machine.watch(pending.watched, self.agenda)
+
     def deliver(self, waits: Iterable[Wait]) -> None:
         """Resolves the futures of these waits."""
         for wait in waits:
@@ -99,7 +99,10 @@ class Listeners:
                 for name in names & _awaited_signals(other):
                     self.replayer.note(LOST_SIGNAL, _LOSER.format("still waits for", name))
         for name in names & self._unread.keys():
-            if (task := self._unread.pop(name)).done():
+            task, read_count = self._unread.pop(name)
+            if task.read_count != read_count:
+                continue
+            if task.done():
                 self.replayer.note(LOST_SIGNAL, _LOSER.format("has taken", name))
             elif task is not new.listener and self.branches.has_lost_race(task):
                 self.replayer.note_misreading(_LOSER.format("is acting on", name))
@@ -108,22 +111,15 @@ class Listeners:
         """Remembers that a task which has lost a race has taken a signal, until the function reads its result or races
         it again. An ``await`` of an ended task cannot be seen."""
         task, entry = pending.listener, pending.wait.entry if isinstance(pending.wait, Call) else None
-        if task is None or entry is None or entry.key.kind != SIGNAL:
+        if not isinstance(task, Branch) or entry is None or entry.key.kind != SIGNAL:
             return
-        self._unread[entry.key.name] = task
+        self._unread[entry.key.name] = task, task.read_count
         self._ignoring.add(task)
-        for method in ("result", "add_done_callback"):
-            override(task, **{method: functools.partial(self._read_loser, task, method)})
-
-    def _read_loser(self, task: asyncio.Task[Any], method: str, *args: Any, **options: Any) -> Any:
-        self._ignoring.discard(task)
-        self._unread = {name: other for name, other in self._unread.items() if other is not task}
-        return getattr(type(task), method)(task, *args, **options)
 
     def warn_of_unread(self) -> None:
         """Warns of the signals that a race's loser has taken to no visible use. Call when the function has returned."""
-        for name, task in self._unread.items():
-            if task in self._ignoring:
+        for name, (task, read_count) in self._unread.items():
+            if task in self._ignoring and task.read_count == read_count:
                 problem = f"the signal {name} may be lost: a task that has lost a race has taken it"
                 self.replayer.warn(f"{problem}; read its result(), or pass the wait itself to ctx.first")
 
@@ -162,40 +158,12 @@ class Listeners:
         self.is_spreading_cancel = False
 
 
-def prefer_suspension(failure: BaseException, futures: Iterable[asyncio.Future[Any]]) -> BaseException:
-    """Returns ``failure``, unless it is a cancel that hides the suspension of one of the futures.
-
-    asyncio replaces any outcome with a cancel that is due. But the canceled work has not ended yet, so the code that
-    handles the cancel must run only in a later attempt."""
-    suspension = suspension_of(futures) if isinstance(failure, asyncio.CancelledError) else None
-    return suspension if suspension is not None and suspension._outranks_cancel else failure
-
-
-def suspension_of(futures: Iterable[asyncio.Future[Any]]) -> Suspended | None:
-    """The first suspension with which one of the futures has ended. Leaves other errors unretrieved."""
-    ended = (one for one in futures if has_ended(one) and not one.cancelled())
-    errors = (unhandled_error_of(one) or type(one).exception(one) for one in ended)
-    return next((error for error in errors if isinstance(error, Suspended)), None)
-
-
 def has_ended(future: asyncio.Future[Any]) -> bool:
     """Whether the future is done. Unlike a journal call's own ``done()``, this never delivers a result."""
     return asyncio.Future.done(future) if isinstance(future, Pending) else type(future).done(future)
 
 
-class SlowToCancel(_Future):
-    """A future that stays open after ``cancel()`` until its work has ended, so it can still get a suspension."""
-
-    def __await__(self) -> Generator[Any, None, Any]:
-        try:
-            return (yield from super().__await__())
-        except asyncio.CancelledError as cancel:
-            if (failure := prefer_suspension(cancel, [self])) is cancel:
-                raise
-        raise failure
-
-
-class Pending(Handle, SlowToCancel):
+class Pending(Handle, asyncio.Future[Any]):
     """The result of a journal call in an async function."""
 
     listener: asyncio.Task[Any] | None = None
@@ -370,35 +338,27 @@ class PendingCall(Pending):
 
     def send(self, _: None) -> Any:
         """Advances the coroutine for the task that wraps it. This keeps no generator, because several tasks can wrap
-        one call: before Python 3.10, ``gather`` makes one."""
+        one call."""
         if not _is_done(self):
             self._has_task = True
             task = self._listeners.branches.note_caller()
             self.is_background = not is_awaited(task)
             self.is_observed = self.is_background and bool(callbacks_of(task))
-        return next(_Future.__await__(self))
+        return next(asyncio.Future.__await__(self))
 
     def throw(self, failure: Any, *_: Any) -> Any:
         if not self._has_task:  # its task was canceled before it began
             self.cancel()
-        raise prefer_suspension(failure, [self])
+        raise failure
 
     def close(self) -> None:
         """Part of the coroutine protocol."""
 
-    def as_task(self, **options: Any) -> asyncio.Future[Any]:
-        """The result of ``create_task`` for this call: a task, or the future itself if it waits for a signal. A real
-        task would go on waiting after it has lost a race, and take the signal."""
+    def stands_for_task(self, name: str | None) -> bool:
+        """Whether ``create_task`` is to return this future itself, because it waits for a signal. A real task would go
+        on waiting after it has lost a race, and take the signal."""
         if self._has_task or not _awaited_signals(self):
-            return asyncio.Task(self, loop=self.get_loop(), **options)  # type: ignore[arg-type]
-        self.set_name(options.get("name") or "")
-        self._become_future()
-        return self
-
-    def _become_future(self) -> None:
-        """Stops being a coroutine, unless a task wraps it. ``asyncio.wait`` refuses coroutines, even futures."""
-        if not self._has_task:
-            self.__class__ = Pending  # type: ignore[assignment]
-
-
-on_ensure_future(PendingCall, PendingCall._become_future)
+            return False
+        self.set_name(name or "")
+        self.__class__ = Pending  # type: ignore[assignment]  # asyncio.wait refuses coroutines, even futures
+        return True

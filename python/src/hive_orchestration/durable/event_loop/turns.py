@@ -1,4 +1,4 @@
-"""Runs the drivers of all attempts on one event loop from a single callback, so a batch of answers wakes it once."""
+"""Runs the loops of all attempts on one host from a single callback, so a batch of answers wakes it once."""
 
 from __future__ import annotations
 
@@ -7,25 +7,22 @@ import weakref
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from typing import Any
 
-from ...base.interpreter import handles_of
-from ...base.running_loop import running_loop
-from .activity import Activity, next_ticket, unowned_variables
-
-_ROUNDS_MAX = 1000  # code that spins on sleep(0) never comes to rest
-_BLIND_ROUNDS = 50
-_DUE_ROUNDS_MAX = 10  # on a busy loop, a fast ticker is always due
+from ...base.running_loop import host_loop
+from ..drivers.places import unowned_variables
 
 
 class Turns:
-    """The drivers that wait for their turn on one event loop. Any thread may add one."""
+    """The attempts that wait for their turn on one event loop. Any thread may add one."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
+        self.running_for: asyncio.Task[Any] | None = None
+        """The task of this loop whose workflow is having its turn."""
         self._waiting: deque[Callable[[], None]] = deque()
         self._starts: deque[Callable[[], None]] = deque()
         self._is_scheduled = False
-        self._ticket = 0
         self._variables = unowned_variables()
 
     def add(self, turn: Callable[[], None]) -> None:
@@ -35,7 +32,7 @@ class Turns:
             self._schedule()
 
     def add_start(self, start: Callable[[], None]) -> None:
-        """Calls ``start`` on the loop as soon as no driver is having its turn."""
+        """Calls ``start`` on the loop as soon as no attempt is having its turn."""
         self._starts.append(start)
         if not self._is_scheduled:
             self._schedule()
@@ -44,38 +41,22 @@ class Turns:
         """Sets a timer that belongs to no function. Call it on the loop."""
         return self.loop.call_later(seconds, callback, context=self._variables)
 
-    def is_at_rest(self, activity: Activity, rounds: int) -> bool:
-        """Whether no code of a function is ready to run. Call it in a turn. ``rounds``: how many turns in a row have
-        found some ready.
-
-        A loop runs callbacks in order, so only those that were scheduled after this turn are still to come."""
-        if rounds >= _ROUNDS_MAX:
-            return True
-        if not activity.is_told:  # a direct call leaves its caller's loop as it is
-            ready = handles_of(self.loop, are_timers=False)
-            return rounds >= _BLIND_ROUNDS if ready is None else not any(activity.owns(one[-1]) for one in ready)
-        if activity.timers and rounds < _DUE_ROUNDS_MAX and activity.has_due_timer():
-            return False
-        return activity.woken_ticket < self._ticket
-
     def _schedule(self) -> None:
         self._is_scheduled = True
-        ticket = next_ticket()
-        if running_loop() is self.loop:
-            self.loop.call_soon(self._run, ticket, context=self._variables)
+        if host_loop() is self.loop:
+            self.loop.call_soon(self._run, context=self._variables)
         else:
             with suppress(RuntimeError):  # the loop is closed
-                self.loop.call_soon_threadsafe(self._run, ticket, context=self._variables)
+                self.loop.call_soon_threadsafe(self._run, context=self._variables)
 
-    def _run(self, ticket: int) -> None:
-        self._ticket = ticket
+    def _run(self) -> None:
         try:
             for _ in range(len(self._waiting)):
                 self._waiting.popleft()()
             while self._starts:
                 self._starts.popleft()()
         finally:
-            self._is_scheduled = False  # only now, so that the next turn follows all the code that this one has woken
+            self._is_scheduled = False
             if self._waiting or self._starts:
                 self._schedule()
 
@@ -85,12 +66,18 @@ _turns: weakref.WeakValueDictionary[int, Turns] = weakref.WeakValueDictionary()
 
 
 def call_after_turns(loop: asyncio.AbstractEventLoop, callback: Callable[[], None]) -> None:
-    """``loop.call_soon``, but it saves a round of the loop if drivers are having their turns. Call it on that loop."""
+    """``loop.call_soon``, but it saves a round of the loop if attempts are having their turns. Call it on that loop."""
     turns = _turns.get(id(loop))
     if turns is not None and turns._is_scheduled:
         turns.add_start(callback)
     else:
         loop.call_soon(callback)
+
+
+def running_task(loop: asyncio.AbstractEventLoop) -> asyncio.Task[Any] | None:
+    """The task of ``loop`` whose code or workflow is running now. For any thread."""
+    turns = _turns.get(id(loop))
+    return asyncio.current_task(loop) or (turns.running_for if turns is not None else None)
 
 
 def turns_of(loop: asyncio.AbstractEventLoop) -> Turns:

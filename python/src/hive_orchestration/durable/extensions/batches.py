@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 import inspect
 import weakref
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from ...base.awaiters import awaiters_of, chain_of
-from ...base.interpreter import override, unhandled_error_of
+from ...base.interpreter import unhandled_error_of
 from ...base.running_loop import running_loop
 from ...errors import InvalidArgumentError
 from ...messages.durations import Duration
 from ...messages.entries import check_name, suffixed_name
 from ...messages.exchange import signed_milliseconds
-from ..extension import Claim, Runtime, Script, described, flaw_of, misfit_signal, run_script
+from ..extension import Branch, Claim, Runtime, Script, described, flaw_of, misfit_signal, run_script
 
 _NONE_CAME: Any = object()
 _coroutines: weakref.WeakSet[Any] = weakref.WeakSet()
@@ -157,8 +156,8 @@ class _Holders:
     ) -> None:
         self._runtime = runtime
         self._name = name
-        self._loser = loser
-        self._is_unread = False
+        self._loser = loser if isinstance(loser, Branch) else None
+        self._read_count: int | None = None  # of the loser when it ended, until the function reads it
         self._text = f"the batch {name!r} has returned {count} {'value' if count == 1 else 'values'}"
         self._are_awaited = {holder: _has_awaiter(holder) for holder in holders}
         _last_batches.update(dict.fromkeys(holders, id(self)))
@@ -174,21 +173,17 @@ class _Holders:
                     f"hive: {what}; unless the function reads its result, they are lost", "stderr"
                 )
                 if holder is self._loser:
-                    self._is_unread = True
-                    reads = ("result", "add_done_callback")
-                    override(holder, **{name: functools.partial(self._read, getattr(holder, name)) for name in reads})
+                    self._read_count = self._loser.read_count
         self._are_awaited = {holder: _has_awaiter(holder) for holder in holders if not holder.done()}
-        if self._is_unread and self._runtime.has_moved_on(self._name):
-            self._is_unread = False
+        if self._loser is not None and self._loser.read_count != self._read_count:
+            self._read_count = None
+        if self._read_count is not None and self._runtime.has_moved_on(self._name):
+            self._read_count = None
             self._runtime.note_misreading(
                 f"{self._text} to a task that has lost a race, which the run then misses; cancel that task after the"
                 " race, read its result(), or pass the batch itself to ctx.first"
             )
-        return bool(self._are_awaited) or self._is_unread
-
-    def _read(self, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        self._is_unread = False
-        return method(*args, **options)
+        return bool(self._are_awaited) or self._read_count is not None
 
 
 _last_batches: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # only a task's last batch counts

@@ -20,7 +20,7 @@ from ..checks.bugs import RUN_ON_TASK, is_bug
 from ..checks.creates import FunctionCode
 from ..drivers.places import in_step
 from ..drivers.replayer import Replayer
-from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, USAGE, Finding
+from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, SHIELD, STRAY, THREADS, USAGE, Finding
 from ..machine.policy import Mode
 from ..machine.protocol import OWN_END, Fate
 from ..old_runs import assignment_fields
@@ -32,7 +32,7 @@ from .saved import page_of
 
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 
-_UNRELATED_WARNINGS = (LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS)
+_UNRELATED_WARNINGS = (LOST_SIGNAL, ORDER, SHIELD, STRAY, THREADS)
 """The kinds of warning that a dry run leaves out, because they do not show whether the code fits the journal."""
 
 
@@ -156,10 +156,9 @@ def _attempt(
         return Fate.FINAL if has_cleanup else Fate.RETRIED
 
     async def call_async() -> tuple[Any, BaseException | None]:
-        calls = context.attach(ContextCalls(replayer, function.signature, asyncio.current_task()))
-        calls.caller.driver()  # it must see all that the function starts
+        calls = context.attach(ContextCalls(replayer, function.signature))
         try:
-            result = await call()
+            result = await calls.caller.run(call)
         except BaseException as failure:
             return None, await calls.caller.finish_async(failure, fate_of)
         return result, await calls.caller.finish_async(None, fate_of)

@@ -425,6 +425,10 @@ class Machine(MachineState):
         self._match_deferred()
         return not self._journal.is_recorded(call.key)
 
+    def has_result(self, agenda: Agenda) -> bool:
+        """Whether a wait of ``agenda`` has a result that is not delivered yet."""
+        return bool(agenda.ready and (self._waits.is_guard_next(agenda) or self._waits.next_number(agenda)))
+
     def is_passing_guard(self, agenda: Agenda) -> bool:
         """Whether a false guard holds up a branch. The code that wrote the journal was not at rest here."""
         return bool(self._work.new_markers and self._work.false_markers(agenda)) or self._waits.is_guard_next(agenda)

@@ -9,16 +9,16 @@ from ...messages.entries import SIGNAL, TIMEOUT, Key
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, STALL, USAGE, EXCEPTION, RESULT = "outside", "stall", "usage", "exception", "result"
 MODIFIED, CONDITION, WITHDRAWAL = "modified", "condition", "withdrawal"
-ORDER, RACE, SHIELD, THREADS = "order", "race", "shield", "threads"
-OVERLOOKED, STRAY, MUTATED, PROMPT, LOST_SIGNAL = "overlooked", "stray", "mutated", "prompt", "lost_signal"
+ORDER, SHIELD, THREADS = "order", "shield", "threads"
+STRAY, MUTATED, PROMPT, LOST_SIGNAL = "stray", "mutated", "prompt", "lost_signal"
 MISREAD = "misread"
 
 BUGS = frozenset(
     {UNASKED, MARKER, SWAPPED, AMBIGUOUS, WITHDRAWAL, PROMPT}
-    | {USAGE, STALL, CONDITION, ORDER, RACE, SHIELD, LOST_SIGNAL, MISREAD}
+    | {USAGE, STALL, CONDITION, ORDER, OUTSIDE, SHIELD, LOST_SIGNAL, MISREAD}
 )
 """The kinds that end the attempt. The others are warnings."""
-STRICT_BUGS = BUGS | {ARGUMENTS, MODIFIED, OUTSIDE, RESULT}
+STRICT_BUGS = BUGS | {ARGUMENTS, MODIFIED, RESULT}
 """The kinds that end it unless the workflow accepts changed arguments."""
 
 UNCHANGED_ADVICE = (

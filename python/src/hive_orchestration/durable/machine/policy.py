@@ -52,7 +52,7 @@ class Policy(NamedTuple):
 
     @property
     def is_strict(self) -> bool:
-        """Whether every entry must be asked for, and no timer outside steps may be pending during a journal call."""
+        """Whether every entry must be asked for, and with the arguments that it has recorded."""
         return not self.accepts_changed_arguments
 
     def finding(self, kind: str, message: str) -> Finding:
