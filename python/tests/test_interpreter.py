@@ -1,15 +1,13 @@
 """The internals in base/interpreter.py. Most of its functions would only go blind if one disappeared."""
 
 import asyncio
-import ctypes
 import functools
 import gc
 import json
 import re
 import subprocess
 import sys
-import threading
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from pathlib import Path
 
 import anyio
@@ -194,14 +192,3 @@ def test_the_json_encoder_writes_and_refuses_as_the_standard_one(has_extension, 
     for value in (cycle, float("nan"), {(): 1}):
         with pytest.raises((TypeError, ValueError), match=r"Circular|Out of range|keys must"):
             encode(value)
-
-
-@pytest.mark.skipif(sys.platform != "linux", reason="only the monitor needs it")
-def test_the_interpreter_lock_names_its_holder():
-    lock_at, id_offset = interpreter.place_of_lock()
-    assert lock_at
-    with ThreadPoolExecutor(1) as pool:
-        holder = pool.submit(
-            lambda: ctypes.c_ulong.from_address(ctypes.c_size_t.from_address(lock_at).value + id_offset).value
-        )
-        assert holder.result() == pool.submit(threading.get_ident).result()

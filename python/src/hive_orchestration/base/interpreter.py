@@ -10,7 +10,6 @@ import contextvars
 import functools
 import inspect
 import json
-import struct
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -33,22 +32,6 @@ def json_encoder(default: Callable[[Any], Any]) -> Callable[[Any], str]:
         return json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default).encode
     make, quote = module.c_make_encoder, module.encode_basestring
     return lambda value: "".join(make({}, default, quote, None, ":", ",", False, False, False)(value, 0))
-
-
-def place_of_lock() -> tuple[int, int]:
-    """The address at which the interpreter lock has its holder's state and then whether it is locked, and the offset of
-    the thread's id in such a state. Both are found by their values for the calling thread. Zeros if that fails."""
-    with suppress(ImportError, AttributeError, ValueError):
-        import ctypes
-
-        api = ctypes.PyDLL(None)  # its calls keep the lock
-        api.PyThreadState_Get.restype = api.PyInterpreterState_Get.restype = ctypes.c_void_p
-        api.pthread_self.restype = ctypes.c_ulong
-        owner, size = api.PyInterpreterState_Get(), 32_768
-        state, interval = api.PyThreadState_Get(), round(sys.getswitchinterval() * 1e6)
-        lock_at = owner + ctypes.string_at(owner, size).index(struct.pack("LPi", interval, state, 1))
-        return lock_at + struct.calcsize("L"), ctypes.string_at(state, 200).index(struct.pack("L", api.pthread_self()))
-    return 0, 0
 
 
 def waiter_of(task: object) -> Any:

@@ -65,7 +65,7 @@ class Handler:
             step_name = "" if self.is_function else self.step_name  # every task passes here, so it saves a call
             text = f"{run.name}\n{getattr(function, '__name__', '')}\n{run.function.task_type}\n{step_name}"
             ends_at, encoded = run._ends_at or math.inf, text.encode("utf-8", "replace")
-            self._record = monitor.add(self.thread_id, ends_at, hung_at, encoded)
+            self._record = monitor.add(self.native_id, self.thread_id, ends_at, hung_at, encoded)
 
     def __exit__(self, *_: object) -> None:
         self._handlers.running.discard(self)

@@ -18,7 +18,6 @@ from typing import NamedTuple
 
 from ..base import system
 from ..base.forks import renew_in_children
-from ..base.interpreter import place_of_lock
 from .monitor_process import SUPERVISOR_VARIABLE, board
 from .monitor_process.supervisor import prctl
 from .options import WorkerOptions
@@ -70,9 +69,7 @@ class Monitor:
         self._registration = registration
         self._supervisor = supervisor
         self._settings: dict[str, object] = {"kill_grace": options.kill_grace, "drain_timeout": options.drain_timeout}
-        self._settings.update(
-            kill_signal=0, stack_signal=0, lock_place=(0, 0), parting=None, is_child=supervisor is None
-        )
+        self._settings.update(kill_signal=0, stack_signal=0, parting=None, is_child=supervisor is None)
         self._board = mmap.mmap(-1, board.BOARD_BYTES)
         self._process: subprocess.Popen[bytes] | None = None
         self._unused = itertools.count(board.RECORDS_AT, board.RECORD.size)
@@ -99,7 +96,6 @@ class Monitor:
                 command = [*monitor_command(), "watch", str(file), str(os.getpid())]
                 pipe, none = subprocess.PIPE, subprocess.DEVNULL
                 self._process = subprocess.Popen(command, 0, None, pipe, none, pass_fds=[file], start_new_session=True)
-            self._settings["lock_place"] = place_of_lock()
             # Under Yama, only ancestors may read this process's memory otherwise.
             prctl(_PR_SET_PTRACER, os.getppid() if self._process is None else self._process.pid)
             if signal.getsignal(number := signal.SIGRTMAX - 1) == signal.SIG_DFL:
@@ -145,14 +141,14 @@ class Monitor:
         resumed_at = max(self._resumed_at, *board.CLAIMED.unpack_from(self._board, board.CLAIMED_AT))
         return time.monotonic() - self._pulse_at > self._registration.grace or bool(resumed_at > since)
 
-    def add(self, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> int:
+    def add(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> int:
         """Writes a :data:`RECORD`, and returns its place."""
         try:
             offset = self._free.pop()
         except IndexError:
             offset = next(self._unused)
         if offset < board.BOARD_BYTES:
-            board.RECORD.pack_into(self._board, offset, thread_id, thread_id, ends_at, hung_at, text)
+            board.RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text)
         return offset
 
     def remove(self, offset: int) -> None:
@@ -163,7 +159,7 @@ class Monitor:
 
     def hold(self, name: str) -> None:
         """Lists a run until :meth:`release`, so that the monitor can keep it in a new session, or return it."""
-        self._held[name] = self.add(board.HELD, 0.0, 0.0, b"{%b}" % name.encode())
+        self._held[name] = self.add(board.HELD, board.HELD, 0.0, 0.0, b"{%b}" % name.encode())
 
     def claim(self, name: str) -> bool:
         """Whether the run may start. If so, the monitor will not return it."""

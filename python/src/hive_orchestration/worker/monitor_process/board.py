@@ -20,7 +20,7 @@ CLAIMED, CLAIMED_AT = struct.Struct("d"), PULSE.size + SIGNALS.size
 SETTINGS_AT, RECORDS_AT = CLAIMED_AT + CLAIMED.size, 4 * 1024 * 1024
 TEXT_BYTES = 990
 RECORD = struct.Struct(f"QQddxx{TEXT_BYTES}s")
-"""A handler: its thread's id twice (the first is 0 once it has ended), its run timeout, when its step is hung, and
+"""A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
 lines with the names of its run, function, task type and step."""
 HELD = 2**64 - 1
 """In place of both ids, for an attempt that the worker holds. The text is its name as JSON, then a small result."""

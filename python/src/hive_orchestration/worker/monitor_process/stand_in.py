@@ -6,7 +6,6 @@ import marshal
 import mmap
 import os
 import select
-import struct
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -50,8 +49,8 @@ _CLAIM_PAUSE_SECONDS = 0.01
 class _Handler:
     """A record of the board."""
 
-    def __init__(self, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
-        self.thread_id, self.ends_at, self.hung_at = thread_id, ends_at, hung_at
+    def __init__(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
+        self.native_id, self.thread_id, self.ends_at, self.hung_at = native_id, thread_id, ends_at, hung_at
         lines = text.rstrip(b"\0").decode(errors="replace").split("\n", 3)
         run, self.function, task_type, step = [*lines, "", "", ""][:4]
         self.attempt = run.split('"')[3], int(run.rpartition(":")[2])
@@ -86,7 +85,7 @@ class _StandIn:
             time.sleep(min(self._pulse[1], _TURN_SECONDS))
             if settings["parting"]:
                 continue
-            handlers = [_Handler(*record[1:]) for _, record in records_of(self._board) if record[0] != HELD]
+            handlers = [_Handler(*record) for _, record in records_of(self._board) if record[0] != HELD]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             if self._is_drain_over() and self._state() not in "XZTt":
                 self._kill("which is blocked at the end of its drain", self._suspects(handlers)[0])
@@ -145,16 +144,16 @@ class _StandIn:
         """The handlers for which the lock may be held, and whether one of them holds it itself. Any other thread, such
         as that of a pool, may work for any of them. Of those that share a thread, the stack shows which one runs."""
         holder = self._holder()
-        own = [one for one in handlers if one.thread_id == holder]
+        own = [one for one in handlers if one.native_id == holder]
         return [one for one in own if f" in {one.function}\n" in self._stack_of(one)] or own or [*handlers], bool(own)
 
     def _holder(self) -> int:
-        """The Python id of the thread that holds the lock, from the worker's memory; 0 if that cannot be read."""
-        lock_at, id_offset = self._settings["lock_place"]
-        with suppress(OSError, struct.error), open(f"/proc/{self._pid}/mem", "rb", 0) as memory:
-            state_at, is_locked = struct.unpack("Pi", os.pread(memory.fileno(), struct.calcsize("Pi"), lock_at))
-            if is_locked:
-                return int(*struct.unpack("L", os.pread(memory.fileno(), struct.calcsize("L"), state_at + id_offset)))
+        """The native id of the thread that holds the lock, from the worker's memory; 0 if that cannot be read."""
+        with suppress(Exception):  # the module is private, and the worker's memory can change while it reads
+            from _remote_debugging import RemoteUnwinder
+
+            unwinder = RemoteUnwinder(self._pid, only_active_thread=True)
+            return int(unwinder.get_stack_trace()[0].threads[0].thread_id)
         return 0
 
     def _stack_of(self, handler: _Handler) -> str:
