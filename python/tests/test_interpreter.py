@@ -3,7 +3,6 @@
 import asyncio
 import functools
 import gc
-import json
 import re
 import subprocess
 import sys
@@ -14,7 +13,6 @@ import anyio
 import pytest
 
 from hive_orchestration.base import awaiters, compatibility, interpreter
-
 
 
 def on_standard_loop(test):
@@ -178,17 +176,3 @@ async def test_a_running_task_shows_its_cancel_until_it_waits():
     with pytest.raises(asyncio.CancelledError):
         await asyncio.sleep(0)
     assert not interpreter.has_cancel_due(task)
-
-
-@pytest.mark.parametrize("has_extension", [True, False])
-def test_the_json_encoder_writes_and_refuses_as_the_standard_one(has_extension, monkeypatch):
-    if not has_extension:
-        monkeypatch.delattr(json.encoder, "c_make_encoder")  # as in PyPy
-    encode, cycle = interpreter.json_encoder(sorted), []
-    monkeypatch.undo()
-    cycle.append(cycle)
-    assert encode({"é": [1.5, None, {2, 1}], 1: True}) == '{"é":[1.5,null,[1,2]],"1":true}'
-    assert encode('"') == r'"\""'
-    for value in (cycle, float("nan"), {(): 1}):
-        with pytest.raises((TypeError, ValueError), match=r"Circular|Out of range|keys must"):
-            encode(value)

@@ -13,13 +13,10 @@ from contextlib import suppress
 from types import CodeType, FunctionType
 from typing import Any
 
-from ..base.forks import lock_of_module
 from ..errors import InvalidArgumentError
 from ..messages.node_warnings import warn_once
 from ..messages.source_hashes import READ_INPUTS
 from .closure_hash import ClosureHasher, UnhashableError
-
-_parsing = lock_of_module()  # the parser of Python 3.11 is not thread-safe
 
 _OWN_DECORATORS = ("task", "workflow")
 _WITH_CLOSURE = "closure:"  # begins a hash that also covers the values that the function names
@@ -168,8 +165,7 @@ def _written_function(function: Any) -> Any:
 def _read_nodes(code: CodeType, lines: list[str]) -> tuple[list[ast.stmt | ast.expr], bool]:
     """The function's definition in these lines, if any, and whether that compiles to ``code``."""
     try:
-        with _parsing:
-            tree, compiled = _parse("".join(lines), code.co_filename)
+        tree, compiled = _parse("".join(lines), code.co_filename)
     except SyntaxError, ValueError, RecursionError:
         return [], False
     return list(_nodes_of(code, tree)), code in _codes_in(compiled)

@@ -9,29 +9,19 @@ import asyncio
 import contextvars
 import functools
 import inspect
-import json
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from types import FrameType
 from typing import Any
 
 thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_loop
 # asyncio keeps the current task for each thread, and not for each loop.
-swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None)
+swap_current_task = vars(asyncio.tasks)["_swap_current_task"]
 
 _RUN_CALLBACK = asyncio.Handle._run.__code__
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _HEAP_TYPE = 1 << 9
-
-
-def json_encoder(default: Callable[[Any], Any]) -> Callable[[Any], str]:
-    """``JSONEncoder.encode`` for compact Unicode text. That method's own set-up costs more than a small value does."""
-    module: Any = json.encoder
-    if getattr(module, "c_make_encoder", None) is None:
-        return json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default).encode
-    make, quote = module.c_make_encoder, module.encode_basestring
-    return lambda value: "".join(make({}, default, quote, None, ":", ",", False, False, False)(value, 0))
 
 
 def waiter_of(task: object) -> Any:

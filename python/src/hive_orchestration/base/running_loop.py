@@ -57,10 +57,10 @@ class _LoopState:
 
     def switch_to(self, other: _LoopState) -> None:
         self._loop, self._generator_hooks = thread_loop(), sys.get_asyncgen_hooks()
-        if swap_current_task is not None and self._loop is not None:
+        if self._loop is not None:
             self._task = swap_current_task(self._loop, None)
         set_thread_loop(other._loop)
-        if swap_current_task is not None and other._loop is not None:
+        if other._loop is not None:
             swap_current_task(other._loop, other._task)
         sys.set_asyncgen_hooks(*other._generator_hooks)
 

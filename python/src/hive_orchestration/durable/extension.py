@@ -358,10 +358,7 @@ class Runtime:
         driver = self._caller.driver()
         if driver is None or self.machine.phase is not Phase.RUNNING or self.machine.has_met_cancel:
             return False
-        if (count := cancel_count()) is None:
-            canceler = driver.listeners.last_canceler
-            return canceler is not None and scope in canceler.outwards()
-        return count == scope.earlier_cancels
+        return cancel_count() == scope.earlier_cancels
 
 
 def current_runtime() -> Runtime:

@@ -8,11 +8,10 @@ import math
 import os
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, Dict, Generator, Mapping, Optional, Sequence, TypeVar, Union
+from typing import Any, Callable, Dict, Generator, Mapping, Optional, Sequence, TypeVar, Union
 from urllib.parse import quote, urlencode
 
 from ..base.framework import is_lazy_text
-from ..base.interpreter import json_encoder
 from ..errors import HiveError, InternalError, InvalidArgumentError, error_of
 from ..values.references import Referable
 from .durations import Duration, seconds_of
@@ -37,6 +36,11 @@ def _other_to_json(value: Any) -> Any:
 
 
 _decoder = json.JSONDecoder()
+def json_encoder(default: Callable[[Any], Any]) -> Callable[[Any], str]:
+    """Writes compact Unicode text, and refuses NaN. ``default`` converts the values that are not JSON."""
+    return json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default).encode
+
+
 _encode = json_encoder(_other_to_json)
 
 

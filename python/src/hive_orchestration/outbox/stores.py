@@ -142,7 +142,7 @@ class _SqliteStore(Store):
         super().__init__(connection)
         connection.commit()
         connection.isolation_level = None
-        if hasattr(connection, "autocommit"):  # since Python 3.12, this overrides the isolation level
+        if hasattr(connection, "autocommit"):  # this overrides the isolation level
             connection.autocommit = True
         connection.row_factory = None
         # SQLite stores any bytes. Those that are not UTF-8 must spoil only their own row.

@@ -40,14 +40,14 @@ async def interrupted_outside_threads(call: Callable[[], Awaitable[Any]]) -> Any
         nonlocal was_interrupted
         with scope, shield:
             result = await call()
-            was_interrupted = bool(task.cancelling())  # type: ignore[attr-defined, unused-ignore]
+            was_interrupted = bool(task.cancelling())
             return result
         raise asyncio.CancelledError
 
-    task = asyncio.ensure_future(_outcome_of(run))
+    task: asyncio.Task[Future[Any]] = asyncio.create_task(_outcome_of(run))
     await _wait(task)
     while not task.done():
-        if not task.cancelling():  # type: ignore[attr-defined, unused-ignore]
+        if not task.cancelling():
             scope.cancel()
             shield.shield = False
             shield.shield = True

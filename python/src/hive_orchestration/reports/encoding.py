@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ..base.interpreter import json_encoder
+from ..messages.exchange import json_encoder
 from ..values.codec import plain
 
 _LOG_PIECE_MAX = 48 * 1024

@@ -159,7 +159,7 @@ async def _connect_to_any(url: str, tls: ssl.SSLContext | None) -> LoopConnectio
                 except OSError as failure:
                     if not isinstance(last_failure, ssl.CertificateError):  # that says more than a closed port
                         last_failure = failure
-        # From Python 3.11, the system's timeout would pass for the caller's, after which nothing is sent again.
+        # The system's timeout would pass for the caller's, after which nothing is sent again.
         raise HttpError(str(last_failure)) if isinstance(last_failure, TimeoutError) else last_failure
     finally:
         for attempt in attempts:

@@ -26,7 +26,7 @@ def connect_within(url: str, tls: ssl.SSLContext | None, timeout: float) -> Http
     thread = threading.Thread(target=connect, name="hive-connect", daemon=True)
     try:
         thread.start()
-    except RuntimeError:  # Python 3.12 starts no thread in an exit handler.
+    except RuntimeError:  # Python may start no thread in an exit handler.
         return HttpConnection(url, tls, timeout)
     thread.join(timeout)
     if not outcome.done():

@@ -200,16 +200,12 @@ class Codec:
         """Why no value of this annotation can be rebuilt; empty if they can."""
         try:
             self._adapted  # noqa: B018
-        except (TypeError, NameError, ImportError) as failure:
+        except (TypeError, NameError) as failure:
             return f"the annotation {self._hint} is not supported: {failure}"
         return ""
 
     def _to_plain(self, value: Any) -> Any:
-        try:
-            conversion = _conversion()
-        except ImportError:  # msgspec does not exist for PyPy
-            return value
-        data = conversion.to_plain(value, self._field)
+        data = _conversion().to_plain(value, self._field)
         return with_zones(data, value) if self._keeps_zones else data
 
     def _from_plain(self, data: Any) -> Any:

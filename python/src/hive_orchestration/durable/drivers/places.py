@@ -104,7 +104,6 @@ def branch_here() -> object:
     return threading.get_ident() if running_loop() is None else asyncio.current_task()
 
 
-def cancel_count() -> int | None:
-    """How often the current task has been canceled. None without a task."""
-    cancelling = getattr(branch_here(), "cancelling", None)
-    return None if cancelling is None else int(cancelling())
+def cancel_count() -> int:
+    """How often the current task has been canceled; 0 without a task."""
+    return task.cancelling() if isinstance(task := branch_here(), asyncio.Task) else 0

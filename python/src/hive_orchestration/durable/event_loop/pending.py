@@ -12,7 +12,7 @@ from ...base.awaiters import is_awaited
 from ...base.interpreter import callbacks_of, calling_module, waiter_of
 from ...messages.entries import SIGNAL
 from ..api.handles import Handle, Member, Read
-from ..drivers.places import Scope, in_scope, in_step
+from ..drivers.places import in_scope, in_step
 from ..drivers.replayer import Replayer
 from ..drivers.restarts import NEEDS_SHIELD
 from ..drivers.shields import Shield, shield_here
@@ -42,8 +42,6 @@ class Listeners:
         self.agenda = Agenda(announces_cancel=True)
         self.awaited: dict[Wait, Pending] = {}
         self.is_spreading_cancel = False
-        self.last_canceler: Scope | None = None
-        """The scope that has made the latest cancel of a journal call."""
         self._late: list[Pending] = []
         self._unread: dict[str, tuple[Branch, int]] = {}  # by name: a race's loser with a signal, and its read count
         self._ignoring: set[asyncio.Task[Any] | None] = set()  # those that have awaited no call since
@@ -259,7 +257,6 @@ class Pending(Handle, asyncio.Future[Any]):
     def cancel(self, msg: Any = None) -> bool:
         """Cancels the step, wait or child. This returns False, because the future ends only when the work has: with its
         result if that came first, and otherwise as canceled."""
-        self._listeners.last_canceler = in_scope.get()
         if self._scope is not None:
             self._scope.note_cancel(self.wait.calls(), in_scope.get())
         if self._listeners.is_spreading_cancel:

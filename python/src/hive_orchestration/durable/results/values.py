@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator, Sequence
 from types import MemberDescriptorType
 from typing import Any, NamedTuple, get_args, get_origin
 
-from ...base.interpreter import json_encoder
 from ...errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
 from ...messages.answers import JSON_TYPE, Task, decoded
 from ...messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key, check_name
+from ...messages.exchange import json_encoder
 from ...messages.long_integers import UNREADABLE
 from ...messages.records import Id, Record
 from ...values.codec import Codec, encode_by_class
@@ -320,8 +320,7 @@ def note_earliest(failures: Sequence[BaseException]) -> None:
 
 def members_of(failure: BaseException) -> Sequence[BaseException]:
     """The exceptions in an exception group; none for any other exception."""
-    args = failure.args if type(failure).__name__.endswith("ExceptionGroup") else ()
-    return tuple(args[1]) if len(args) > 1 and isinstance(args[1], Sequence) else ()
+    return failure.exceptions if isinstance(failure, BaseExceptionGroup) else ()
 
 
 def _parts(
