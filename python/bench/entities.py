@@ -6,8 +6,6 @@ HIVED names the node's program, and TMPDIR selects the disk. --restate also meas
 needs the packages restate-sdk and hypercorn. Both systems then run in a network namespace that has only loopback.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

@@ -6,8 +6,6 @@ plays the worker over HTTP, in batches. The kernel can drop mapped file pages, s
 memory. HIVED names the node's program, and TMPDIR selects the disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

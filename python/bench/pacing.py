@@ -4,8 +4,6 @@ Calls are due at even intervals, and each latency counts from the time at which 
 shows in every call that it delays. All times are those of ``time.monotonic``, which the processes of a machine share.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

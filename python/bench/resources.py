@@ -8,8 +8,6 @@ package hyperqueue, and runs the same mix there. Its workers can offer only core
 so it runs in a network namespace. HIVED names the node's program. The machine should have nothing else to do.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """Runs a Restate node and the services of restate_services.py."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

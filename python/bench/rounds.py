@@ -1,7 +1,5 @@
 """What the benchmarks share: options, child processes, checks and the report."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import math

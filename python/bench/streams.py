@@ -6,8 +6,6 @@ do, and then through the Python client. HIVED names the node's program, and TMPD
 is below --rate, the worker was overloaded.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import functools

@@ -3,8 +3,6 @@
 scripts/dev/services/test-oauth2-proxy runs this file.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

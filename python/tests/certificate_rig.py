@@ -1,7 +1,5 @@
 """A node with TLS, and hivectl and hive-worker with its certificates."""
 
-from __future__ import annotations
-
 import copy
 import subprocess
 from pathlib import Path

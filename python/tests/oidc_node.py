@@ -1,7 +1,5 @@
 """A node that accepts JWTs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from api_document import Answer

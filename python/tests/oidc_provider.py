@@ -1,7 +1,5 @@
 """An OpenID Connect provider on loopback, which logs in whoever comes."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

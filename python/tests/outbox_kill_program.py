@@ -6,8 +6,6 @@ This is a program of its own because it forks its victims, which is fast but onl
 The application commits an order with each row. After each kill, the tasks must be exactly the committed orders.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import multiprocessing

@@ -1,7 +1,5 @@
 """What the outbox tests share: databases, a task, and ways to see which tasks exist."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import itertools

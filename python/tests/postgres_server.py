@@ -3,8 +3,6 @@
 As a program, it prints the URL of a database and serves until its standard input closes.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import pwd

@@ -4,8 +4,6 @@ HIVE_TEST_LENGTH is ``short`` or ``long``. Without it, every test runs at its fu
 HIVE_TEST_SHARE, such as ``3/8``, keeps only that share of the tests.
 """
 
-from __future__ import annotations
-
 import os
 import zlib
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Reports its own failures to Sentry. Arguments: the worker's options as JSON, and the tasks to run."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

@@ -1,7 +1,5 @@
 """Routes that the HTTP API builds from several requests keep to a caller's scope, on the leader and on a follower."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The HTTP port without trust in local users, and without TLS."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

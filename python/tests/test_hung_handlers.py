@@ -1,7 +1,5 @@
 """How a node treats and shows the hung handlers of workers over HTTP, and blocked workers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which JWTs the HTTP API accepts, and what it lets their holders do."""
 
-from __future__ import annotations
-
 import hmac
 import json
 import time

@@ -1,7 +1,5 @@
 """The file of issuers, and how a node gets their keys."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import subprocess

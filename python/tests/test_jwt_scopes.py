@@ -1,7 +1,5 @@
 """Scopes and approvers from a JWT's claims, through a follower of a cluster."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Retention by outcome, with real nodes, workers and hivectl."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A wait for a task's result is a read that waits at the leader, without an event subscription."""
 
-from __future__ import annotations
-
 import asyncio
 import http.client
 import json

@@ -1,7 +1,5 @@
 """hivectl and hive-worker with certificates that have a scope, and the scopes that hivectl gives and shows."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

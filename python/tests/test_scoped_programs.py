@@ -1,7 +1,5 @@
 """Clients and workers whose tokens have a scope."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import logging

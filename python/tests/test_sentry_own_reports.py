@@ -1,7 +1,5 @@
 """The worker adds no Sentry event for a failure that the program has reported, and none at all with sentry=False."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Finding and changing tasks by their attempts and keys, over HTTP and with hivectl."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from collections.abc import Iterator

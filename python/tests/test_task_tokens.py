@@ -1,7 +1,5 @@
 """Signed tokens with which a browser follows one task."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import re

@@ -1,7 +1,5 @@
 """Calls of the HTTP API with an API token."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

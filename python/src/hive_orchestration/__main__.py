@@ -1,7 +1,5 @@
 """``python -m hive_orchestration``: runs a worker, a rehearsal, an outbox relay, or a development node."""
 
-from __future__ import annotations
-
 import argparse
 import io
 import os
@@ -19,6 +17,7 @@ from .development import develop
 from .errors import HiveError, InvalidArgumentError
 from .outbox.commands import add_commands as add_outbox_commands
 from .worker import Worker
+lazy from .worker import rehearsal_output  # a worker of plain tasks does not need it
 
 _MODULE_HELP = "module or file with a Hive, a Worker or task functions, such as app.tasks; MODULE:NAME selects one"
 
@@ -105,8 +104,6 @@ def _load(modules: Sequence[str], outbox: Sequence[str] | None) -> Worker:
 
 
 def _rehearse(modules: Sequence[str], url: str | None, output: str, **options: Any) -> int:
-    from .worker import rehearsal_output  # a worker of plain tasks does not need it
-
     try:
         with redirect_stdout(sys.stderr):  # what the module prints is no part of the output
             if url:

@@ -1,7 +1,5 @@
 """The ``dev`` command: a node, and a worker process that is started again when its source changes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

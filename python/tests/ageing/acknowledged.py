@@ -1,7 +1,5 @@
 """The model: every write that was acknowledged, and what a node must therefore hold."""
 
-from __future__ import annotations
-
 import hashlib
 import math
 import time

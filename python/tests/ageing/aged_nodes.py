@@ -1,7 +1,5 @@
 """Requests to a single node or a cluster, which are repeated while the answer is "not now"."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import re

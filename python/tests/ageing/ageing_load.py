@@ -1,7 +1,5 @@
 """The clients and the worker, whose tasks replace the content of the database again and again."""
 
-from __future__ import annotations
-
 import math
 import random
 import time

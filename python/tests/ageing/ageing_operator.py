@@ -1,7 +1,5 @@
 """What happens to a node in a year, and what the manual tells its operator to do then."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

@@ -1,7 +1,5 @@
 """One run of the ageing test. test_ageing.py starts it in a private mount namespace, with its settings as JSON."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """Small file systems, which exist only in a private mount namespace and go away with it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Nodes with default settings grow old on small disks. tests/README.md describes the test, under "Ageing"."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -4,8 +4,6 @@ Every command writes a checksum of all that it was given, so a stale result has 
 earlier state, so every command that an edit reaches must run.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import random

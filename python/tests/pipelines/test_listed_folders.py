@@ -1,7 +1,5 @@
 """`foreach` over an external folder."""
 
-from __future__ import annotations
-
 import json
 import os
 

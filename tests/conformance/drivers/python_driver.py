@@ -3,8 +3,6 @@
 Usage: python_driver.py threads|async|processes describe|run|rehearse [SETTINGS]
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

@@ -1,7 +1,5 @@
 """The part of an app that its functions and plans know."""
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager

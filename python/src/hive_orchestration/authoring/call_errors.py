@@ -1,7 +1,5 @@
 """The words of errors about a task function's signature."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """A hash of a function with every outer value that it names, followed through all code but that of libraries."""
 
-from __future__ import annotations
-
 import copyreg
 import dis
 import enum

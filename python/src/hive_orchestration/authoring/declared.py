@@ -1,7 +1,5 @@
 """The options in the decorator of an app's function. A task that is created by its type's name does not have them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

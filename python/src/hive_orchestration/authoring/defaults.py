@@ -1,7 +1,5 @@
 """The defaults of a task's options, the values that are refused, and how a call's options merge with declared ones."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime

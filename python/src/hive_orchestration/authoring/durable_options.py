@@ -1,7 +1,5 @@
 """The options that only a workflow has."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

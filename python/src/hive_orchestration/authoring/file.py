@@ -1,7 +1,5 @@
 """A file or folder as a value of tasks."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import functools

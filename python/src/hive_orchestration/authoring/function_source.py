@@ -1,7 +1,5 @@
 """The source of a task function, whose hash is a part of a cached step's key."""
 
-from __future__ import annotations
-
 import ast
 import functools
 import hashlib

@@ -5,8 +5,6 @@ hash has the form ``OWN+NEEDS``, and the node compares only ``OWN`` with the wor
 says whether the keys of an array's items cover the step that lists them.
 """
 
-from __future__ import annotations
-
 import graphlib
 import hashlib
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """The options of ``@app.task`` that declare a schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The hooks that an app runs before it sends a call of one of its functions."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Checks the options of ``@app.task`` and ``with_options`` where they are written."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Who awaits whom among asyncio's tasks and futures. An unknown way of awaiting counts as none."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ The workflow runtime asks general questions, and this module adds those librarie
 a library that is not named here gets the runtime's general rules.
 """
 
-from __future__ import annotations
-
 import functools
 import sys
 from types import FrameType

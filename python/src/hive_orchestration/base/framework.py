@@ -3,8 +3,6 @@
 Such connections belong to a thread. Besides its slots, a worker has threads for hooks, steps and ``asyncio.to_thread``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import Any, NamedTuple

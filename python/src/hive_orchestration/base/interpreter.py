@@ -3,8 +3,6 @@
 ``tests/test_interpreter.py`` fails when one of them disappears. An object without the attribute counts as having none.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import functools

@@ -1,7 +1,5 @@
 """The awaitable that a call returns while an event loop runs."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

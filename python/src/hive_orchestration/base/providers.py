@@ -1,7 +1,5 @@
 """The things that lower layers need from higher ones. The package's ``__init__`` supplies them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ asyncio records one running loop for each thread of the operating system. All gr
 although it runs in only one of them. After gevent's monkey patching, every thread is such a greenlet.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import weakref

@@ -4,8 +4,6 @@ The deadline is a context variable, because uploads start deep inside the encodi
 inherits it, so do not start long-lived tasks inside such a block.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A client's connections, and how it carries out an operation: blocking, or on the caller's event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import copy

@@ -1,7 +1,5 @@
 """What the node says about plan files, definitions and their runs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Plan files, which the node reads, and definitions, which are plans stored under a name."""
 
-from __future__ import annotations
-
 import codecs
 import os
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Workflows from outside: read a journal, signal, approve and rerun."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Talking to a running function without its handle: requests, published state and streams."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..messages.durations import Duration

@@ -1,7 +1,5 @@
 """The calls with which a handle talks to a running function."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..errors import InvalidArgumentError

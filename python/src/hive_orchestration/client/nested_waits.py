@@ -3,8 +3,6 @@
 Such a wait is an error if the worker could run the other task. Otherwise the worker only counts it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import islice

@@ -1,9 +1,7 @@
 """A submitted plan and its result."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..base import providers
 from ..errors import InvalidArgumentError
@@ -16,9 +14,7 @@ from .core import ClientCore
 from .nested_waits import guarded
 from .results import add_items, lacks_items, result_of
 from .waiting import end_of
-
-if TYPE_CHECKING:
-    from ..values.codec import Codec
+lazy from ..values.codec import Codec
 
 _PAGE = 1000
 

@@ -1,7 +1,5 @@
 """The methods of the platform's client, with the platform's behaviour. See :mod:`hive_orchestration.operations`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """How far a task has come."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ..messages.answers import Task

@@ -1,7 +1,5 @@
 """Reads published state and streams. Each read names its place, so it can be repeated at any node."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Running a finished plan again as a new plan."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Turns an ended task into its result or its exception, for handles and submitted plans."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..errors import TaskCanceledError, TaskFailedError

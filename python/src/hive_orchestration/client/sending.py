@@ -1,7 +1,5 @@
 """Sends signals with a start, and requests. Every try has the same idempotency key, so the node takes only one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, cast

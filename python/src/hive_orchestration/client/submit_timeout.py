@@ -1,7 +1,5 @@
 """The option ``submit_timeout``: its default, its clock and its error."""
 
-from __future__ import annotations
-
 import math
 import time
 from types import TracebackType

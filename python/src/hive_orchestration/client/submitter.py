@@ -1,7 +1,5 @@
 """The client with which a worker or a relay creates schedules and tasks."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What requests, published state and streams share: how they name a task, ask a node and rebuild values."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Webhooks: URLs to which the cluster posts events."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The flags of a worker and of a development node."""
 
-from __future__ import annotations
-
 import argparse
 import functools
 import re

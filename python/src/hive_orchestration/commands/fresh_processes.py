@@ -5,8 +5,6 @@ and the parent becomes its supervisor, so a service manager sees no restart. If 
 starts a fresh process instead. Outside Linux, it runs the first worker itself.
 """
 
-from __future__ import annotations
-
 import atexit
 import logging
 import marshal

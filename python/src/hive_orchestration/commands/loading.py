@@ -1,7 +1,5 @@
 """Builds one worker from the modules that a command names."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import re

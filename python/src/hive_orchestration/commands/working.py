@@ -1,7 +1,5 @@
 """Runs a worker with the options of a command line."""
 
-from __future__ import annotations
-
 import logging
 import os
 import threading

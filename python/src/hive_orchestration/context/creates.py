@@ -1,7 +1,5 @@
 """Lets the running function object to a new task, plan or signal that a replay would repeat."""
 
-from __future__ import annotations
-
 import contextvars
 from collections.abc import Callable
 

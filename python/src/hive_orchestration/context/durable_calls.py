@@ -1,7 +1,5 @@
 """The members of :class:`Context` that keep a journal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Keeps client calls back until the ends of the steps whose values they may carry are durable."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """Whether a task that has called ``current_context()`` works for one step alone, or may serve several runs."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 from weakref import WeakSet

@@ -3,8 +3,6 @@
 OpenTelemetry is used only if the program has imported it.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Stands in for the platform's SQLite module. A node stores everything, and offers no SQL."""
 
-from __future__ import annotations
-
 from typing import Any, NoReturn
 
 __all__ = ["get_connection", "init_db", "transaction"]

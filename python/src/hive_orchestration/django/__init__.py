@@ -6,8 +6,6 @@
     TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from .calls import submit_on_commit, submit_on_commit_of

@@ -1,7 +1,5 @@
 """What the entry in ``INSTALLED_APPS`` sets up."""
 
-from __future__ import annotations
-
 from django.apps import AppConfig
 from django.core import checks
 from django.db.backends.signals import connection_created

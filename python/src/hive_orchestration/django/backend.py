@@ -1,7 +1,5 @@
 """The backend for ``django.tasks``."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Calls that are checked now and submitted later, for both hive's task functions and Django's tasks."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable, Mapping

@@ -6,8 +6,6 @@ opened without ``atomic`` is noticed only on PostgreSQL and SQLite. Before the w
 Django's connections, pools and caches.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Iterator

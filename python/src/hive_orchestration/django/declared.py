@@ -1,7 +1,5 @@
 """The Django tasks that this process has declared. A task type is looked up here, and never imported."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from types import ModuleType
 

@@ -4,8 +4,6 @@ The node has not given such a task an id yet. Its result's id is therefore its i
 it later. The key also tells which database has the task's outbox row.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

@@ -1,7 +1,5 @@
 """Finds the ``tasks`` modules of the installed apps."""
 
-from __future__ import annotations
-
 import sys
 from types import ModuleType
 

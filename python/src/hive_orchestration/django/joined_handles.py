@@ -4,8 +4,6 @@ Its own id names the database and the key of its row. The table is read before t
 after its task exists.
 """
 
-from __future__ import annotations
-
 import contextvars
 import json
 import re

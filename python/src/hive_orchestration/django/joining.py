@@ -1,7 +1,5 @@
 """Saves the calls of an app's function in the caller's transaction, as rows of the outbox."""
 
-from __future__ import annotations
-
 import json
 import logging
 import time

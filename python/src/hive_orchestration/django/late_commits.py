@@ -1,7 +1,5 @@
 """Rolls back the transaction of a plain step that was stopped, and whose next try would repeat the writes."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any

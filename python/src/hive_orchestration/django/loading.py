@@ -1,7 +1,5 @@
 """Builds the worker of a Django project."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from types import ModuleType
 

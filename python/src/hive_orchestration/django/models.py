@@ -1,7 +1,5 @@
 """The outbox table. It uses only portable types, so a project without an outbox can migrate on any database."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from django.db import models

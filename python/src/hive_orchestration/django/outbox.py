@@ -21,8 +21,6 @@ task logs a warning. A database that the outbox does not support gets an empty t
 another program has created the table, run ``migrate --fake-initial``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

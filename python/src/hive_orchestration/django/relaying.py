@@ -1,7 +1,5 @@
 """The outboxes that hive's backend writes to, and that ``hive_worker`` therefore relays."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import threading

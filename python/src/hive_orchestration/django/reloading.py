@@ -3,8 +3,6 @@
 Such errors come before Django reaches the command, which therefore cannot catch them.
 """
 
-from __future__ import annotations
-
 import runpy
 import sys
 from typing import NoReturn

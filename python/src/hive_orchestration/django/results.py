@@ -3,8 +3,6 @@
 The payload of a Django task has the optional fields ``args``, ``kwargs``, ``backend`` and ``enqueued_at``.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import pkgutil

@@ -1,7 +1,5 @@
 """Runs a Django task as a task function of hive, and sends Django's signals."""
 
-from __future__ import annotations
-
 import functools
 import importlib
 import json

@@ -4,8 +4,6 @@ By default, a transaction takes the write lock at its first write. If it has rea
 fails at once with "database is locked".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from django.db import connections

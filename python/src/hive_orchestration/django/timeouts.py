@@ -1,7 +1,5 @@
 """The default ``submit_timeout`` in a Django project. A default that the project has set itself stays."""
 
-from __future__ import annotations
-
 from ..client.submit_timeout import suggest_submit_timeout
 
 _WEB_SECONDS = 5.0  # enough for a cluster to elect a leader

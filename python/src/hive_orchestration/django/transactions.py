@@ -1,7 +1,5 @@
 """Finds transactions that would lose a task's writes, or that a submit would miss."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping, Sequence
 from concurrent import futures

@@ -4,8 +4,6 @@ Journals store these digests, so the encoding must never change: ``tests/test_di
 code of an argument's class. It looks only at ``type(value)``, because ``isinstance`` would evaluate a lazy proxy.
 """
 
-from __future__ import annotations
-
 import base64
 import dataclasses
 import datetime

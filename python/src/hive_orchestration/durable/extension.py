@@ -4,8 +4,6 @@ An extension serves plain and async functions with one *script*: a generator tha
 returned, and is sent the call's result.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect

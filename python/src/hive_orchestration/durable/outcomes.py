@@ -1,7 +1,5 @@
 """The results and exceptions that journal calls give to a function."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Chooses the policy of one attempt: some of it comes from the run, and the rest from the code."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The files of one attempt at a worker."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -1,7 +1,5 @@
 """Finds the files of an output that is a glob. typescript/src/files/globs.ts and hive-worker follow the same rules."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """The listing of a file or folder on this machine, and the checks before one is unpacked."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import stat

@@ -1,7 +1,5 @@
 """Refuses the paths that Windows or macOS would take for something else. hive's paths follow the rules of Linux."""
 
-from __future__ import annotations
-
 import os
 import re
 import unicodedata

@@ -1,7 +1,5 @@
 """The pieces that the workers of this user have downloaded, shared by their processes."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import os

@@ -6,8 +6,6 @@ node is searched for the files of this process. Each is announced again, or look
 A check counts only for the token that made it, because a token with a scope cannot name the uploads of another.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import math

@@ -1,7 +1,5 @@
 """Uploads and downloads trees piece by piece. A transfer that is repeated continues where it stopped."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import hashlib

@@ -1,7 +1,5 @@
 """What to write instead of the words of Celery. The hints only explain errors: no word is reserved."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 OPTIONS = {

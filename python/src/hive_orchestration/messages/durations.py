@@ -1,7 +1,5 @@
 """Durations as programs give them: seconds, a ``timedelta``, or a text such as ``"30s"``."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from typing import overload

@@ -1,7 +1,5 @@
 """Journal entries as the HTTP API has them, and the requests that read them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from datetime import datetime

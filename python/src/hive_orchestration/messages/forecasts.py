@@ -1,7 +1,5 @@
 """What the node expects the cache to do for a plan."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

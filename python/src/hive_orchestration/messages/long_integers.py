@@ -1,7 +1,5 @@
 """Reads JSON with integers that Python refuses to convert, by default those of over 4,300 digits."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

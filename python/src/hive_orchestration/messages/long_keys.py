@@ -1,7 +1,5 @@
 """The hash that an app sends in place of a key that a node would refuse. All SDKs must compute the same one."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """The warnings in the node's responses, and those about what it would silently accept."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import os

@@ -1,7 +1,5 @@
 """Reads the document that the platform's planner writes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

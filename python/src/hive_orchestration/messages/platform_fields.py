@@ -1,7 +1,5 @@
 """Where the platform's fields and call shapes go in hive. The fields that hive lacks are annotations of the task."""
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Special values of ``cache.source_hash``."""
 
-from __future__ import annotations
-
 import mmap
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The status words of the platform's API. Each member is also a string."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 

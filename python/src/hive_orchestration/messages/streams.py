@@ -1,7 +1,5 @@
 """What a running function shows its clients: published state, and the items of its stream."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal

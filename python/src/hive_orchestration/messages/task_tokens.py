@@ -1,7 +1,5 @@
 """Tokens for one task."""
 
-from __future__ import annotations
-
 from .records import Record
 
 

@@ -1,7 +1,5 @@
 """A task spec's ``type_module``: the module of the function that the caller meant."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Union
 

@@ -4,8 +4,6 @@ The models never talk to a node. ``Task`` names both a model and a record: here 
 pydantic 2 is not installed. ``hive_orchestration.Task`` is always the record.
 """
 
-from __future__ import annotations
-
 import importlib
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The fields that the platform's models share."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 from uuid import UUID, uuid4

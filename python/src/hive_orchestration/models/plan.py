@@ -1,7 +1,5 @@
 """The platform's in-memory models of a plan and its sub-tasks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..messages.statuses import PlanStatus

@@ -1,7 +1,5 @@
 """The platform's in-memory model of one attempt of a task."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The platform's in-memory model of a worker."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ..messages.statuses import WorkerStatus

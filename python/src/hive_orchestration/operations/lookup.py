@@ -1,17 +1,13 @@
 """Blocking reads that the platform's functions share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..base import providers
 from ..messages.answers import Task
 from ..messages.records import EAGER_PREFIX, is_task_id
 from ..transport import in_process
-
-if TYPE_CHECKING:
-    from ..client.api import ApiClient
+lazy from ..client.api import ApiClient
 
 
 def blocking(client: ApiClient | None) -> ApiClient:

@@ -1,10 +1,8 @@
 """The platform's plan functions. A plan is known by hive's id, or by the ``plan_id`` of the planner's document."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..errors import InvalidArgumentError, NotFoundError
 from ..messages.answers import Plan, Task
@@ -12,9 +10,7 @@ from ..messages.planner_document import PLAN_ID_LABEL
 from ..messages.records import is_task_id
 from .lookup import blocking, each_task, find_task
 from .tasks import as_dict
-
-if TYPE_CHECKING:
-    from ..client.api import ApiClient
+lazy from ..client.api import ApiClient
 
 __all__ = [
     "check_subtask_dependencies",

@@ -3,12 +3,10 @@
 A status word that hive lacks is stored as the task's stage, while its state is running.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..errors import FailedPreconditionError, NotFoundError
 from ..messages.answers import Task, by_priority
@@ -18,9 +16,7 @@ from ..messages.records import is_task_id
 from ..messages.statuses import word_of
 from ..transport.calls import Calls
 from .lookup import blocking, each_task, find_task
-
-if TYPE_CHECKING:
-    from ..client.api import ApiClient
+lazy from ..client.api import ApiClient
 
 __all__ = ["create_task", "delete_task", "get_queued_tasks", "get_task", "get_tasks_by_status", "update_task_status"]
 

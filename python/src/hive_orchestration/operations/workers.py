@@ -1,19 +1,15 @@
 """The platform's worker functions. The caller's id is the worker's name in hive."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.answers import WorkerInfo
 from ..messages.exchange import get
 from ..messages.statuses import word_of
 from .lookup import blocking
-
-if TYPE_CHECKING:
-    from ..client.api import ApiClient
+lazy from ..client.api import ApiClient
 
 __all__ = ["get_active_workers", "get_worker", "register_worker", "unregister_worker", "update_worker_heartbeat"]
 

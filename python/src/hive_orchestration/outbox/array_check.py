@@ -3,8 +3,6 @@
 A node alone evaluates a template in ``name_by``, and counts the work of combining large lists.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import math

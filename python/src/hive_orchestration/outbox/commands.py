@@ -1,7 +1,5 @@
 """The commands ``relay`` and ``outbox``."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import logging

@@ -1,7 +1,5 @@
 """Applies the conditions that scripts/dev/api/spec_conditions.py defines and explains."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs SQL on the connection of any supported library, in its current transaction. Never commits."""
 
-from __future__ import annotations
-
 import functools
 import re
 import sys

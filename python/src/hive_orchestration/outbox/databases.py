@@ -1,7 +1,5 @@
 """Opens a connection of the relay's own. Messages never quote a URL, because it can hold a password."""
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Finds the task of a key. The table is read before the node, because a row is deleted only after its task exists."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..authoring import tasks

@@ -1,7 +1,5 @@
 """Creates, inspects and repairs the table. Each function works in the caller's transaction, and does not commit."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from .connections import Rows, Sql, execute, execute_async

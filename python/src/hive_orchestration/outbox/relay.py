@@ -1,7 +1,5 @@
 """The relay: creates a task for each committed row, and then deletes the row."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

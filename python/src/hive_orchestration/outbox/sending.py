@@ -1,7 +1,5 @@
 """Sends rows to a node, and tells an invalid row from every other refusal. When in doubt, a row is retried."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any, NoReturn

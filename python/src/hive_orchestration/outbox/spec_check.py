@@ -1,7 +1,5 @@
 """Checks a task's fields as a node with default limits would. For the outbox and eager mode, which have no node."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """The relay's side of the table: claims due rows, records their outcomes, and waits for more."""
 
-from __future__ import annotations
-
 import json
 import selectors
 import threading

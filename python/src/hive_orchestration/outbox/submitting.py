@@ -1,7 +1,5 @@
 """Turns a call into a finished request, and inserts it in the caller's transaction."""
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

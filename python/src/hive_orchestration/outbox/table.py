@@ -1,7 +1,5 @@
 """The table's layout, which all SDKs share. See docs/internals/protocol-outbox.md."""
 
-from __future__ import annotations
-
 import time
 from importlib import import_module
 from typing import Any

@@ -1,7 +1,5 @@
 """Asks a person about the tool calls that need approval."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """The capability that makes an agent durable."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterable, Iterable, Mapping
 from contextvars import ContextVar
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Records the generated defaults in a structured output, such as ids, which each replay would generate anew."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterator
 from datetime import date, datetime, time

@@ -1,7 +1,5 @@
 """Notices when a tool changes the ``deps``. A replay does not run the tool, so it would lose the change."""
 
-from __future__ import annotations
-
 import dataclasses
 import itertools
 from collections import Counter, deque

@@ -1,7 +1,5 @@
 """Pydantic AI's waits for a resume token, as signals. A token is ``TASK_ID/SIGNAL_NAME``."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Gives the messages of a finished run the same timestamps in every replay."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

@@ -4,8 +4,6 @@ A replay recognizes a step by its name and arguments. The parameters of a model 
 generated ids and instructions such as today's date. So the arguments are a run's id and inputs, and a place in it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,8 +1,6 @@
 """Fingerprints of what a workflow passes to an agent run. They are arguments of its steps, so that a replay never gives
 one run the answers of another."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

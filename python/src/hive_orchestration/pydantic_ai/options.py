@@ -1,7 +1,5 @@
 """The retries and timeouts of an agent's steps."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, TypedDict
 

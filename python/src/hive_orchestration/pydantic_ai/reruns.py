@@ -1,7 +1,5 @@
 """Tells what a rerun has kept of the earlier task's journal. The answers are the same in every replay of the rerun."""
 
-from __future__ import annotations
-
 from ..durable.extension import current_runtime, digest, fingerprint
 from ..messages.entries import APPROVAL, Entry
 

@@ -1,7 +1,5 @@
 """Records the results of model calls and tool calls in the form in which the agent and the model get them."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 from typing import Any

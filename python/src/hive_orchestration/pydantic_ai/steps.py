@@ -1,7 +1,5 @@
 """Runs each operation of an agent, such as a model call or a tool call, as a step."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import functools

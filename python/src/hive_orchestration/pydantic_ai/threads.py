@@ -4,8 +4,6 @@ A thread cannot be killed. If its step ended at a cancel or a timeout, the funct
 the cleanup, and its result would be lost.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """Sends a model's text to the task's stream, from inside the step of a model call."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterable, Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What to do about a refused report. The node says so, unless the request was refused as a whole."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

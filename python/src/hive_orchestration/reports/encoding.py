@@ -1,7 +1,5 @@
 """The reports that a worker sends. Each is built as a value, and encoded once when it is complete."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

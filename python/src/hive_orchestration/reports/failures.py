@@ -1,7 +1,5 @@
 """Turns the exception of a task function into a failure report."""
 
-from __future__ import annotations
-
 import math
 import traceback
 from contextlib import suppress

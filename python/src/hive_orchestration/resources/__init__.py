@@ -1,7 +1,5 @@
 """Resources: what tasks ask for, what workers offer, and the share that an attempt gets."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

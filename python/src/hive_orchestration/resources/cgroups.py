@@ -3,8 +3,6 @@
 Each limited process gets a group ``hive-PID-N``, where PID is the worker's.
 """
 
-from __future__ import annotations
-
 import errno
 import functools
 import itertools

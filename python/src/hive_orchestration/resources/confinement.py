@@ -3,8 +3,6 @@
 apps/executor/resources/confinement.cpp sets the same variables.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -4,8 +4,6 @@ A process belongs to the task if it descends from the task's process, or has inh
 environment. The mark finds those whose parent has exited. Without Linux's /proc, nothing is found.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Finds the pools that this process may offer. apps/executor/resources/detection.cpp does the same."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

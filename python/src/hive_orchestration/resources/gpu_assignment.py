@@ -3,8 +3,6 @@
 apps/executor/resources/gpu_assignment.cpp does the same.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the GPUs that this process may use. apps/executor/resources/gpus.cpp does the same."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -4,8 +4,6 @@ The node frees the shares of an attempt that it has given up, although the funct
 client/session/worker_tasks.cpp and typescript/src/worker/held_shares.ts do the same.
 """
 
-from __future__ import annotations
-
 import re
 import threading
 from collections import Counter

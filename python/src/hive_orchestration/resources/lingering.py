@@ -3,8 +3,6 @@
 apps/executor/resources/lingering_processes.cpp does the same. Only Linux can wait for a process that is not a child.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import sys

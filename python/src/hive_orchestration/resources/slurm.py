@@ -1,7 +1,5 @@
 """What a Slurm job was given on this machine. apps/executor/resources/slurm.cpp does the same."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import NamedTuple

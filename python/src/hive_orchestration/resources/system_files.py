@@ -1,7 +1,5 @@
 """Reads /proc and /sys, where anything may be missing."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path, PurePosixPath
 

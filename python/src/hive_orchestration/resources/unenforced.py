@@ -1,7 +1,5 @@
 """Warnings about resource requests that a worker cannot enforce."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from typing import Any

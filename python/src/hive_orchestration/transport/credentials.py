@@ -1,7 +1,5 @@
 """The token and TLS context of a client, which follow their files when those are renewed."""
 
-from __future__ import annotations
-
 import codecs
 import os
 import re

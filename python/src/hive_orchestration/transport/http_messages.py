@@ -1,7 +1,5 @@
 """Writes HTTP/1.1 requests and parses responses, for blocking and asynchronous connections. Does no I/O."""
 
-from __future__ import annotations
-
 import functools
 import zlib
 from collections.abc import Generator, Mapping

@@ -1,7 +1,5 @@
 """Lets eager mode answer the requests about its tasks, which no node knows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ..messages.exchange import Reply, Request

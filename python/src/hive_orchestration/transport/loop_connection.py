@@ -3,8 +3,6 @@
 A general HTTP client takes more CPU time for a small request than all the rest of a submit.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import ipaddress

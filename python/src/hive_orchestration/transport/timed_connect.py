@@ -4,8 +4,6 @@ A socket's timeout does not cover the DNS lookup, and starts again for each addr
 handshake. So another thread connects, and the caller stops waiting for it.
 """
 
-from __future__ import annotations
-
 import ssl
 import threading
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """Tells the user about the parts of a typed value that would arrive changed."""
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

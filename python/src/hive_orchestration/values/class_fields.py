@@ -1,7 +1,5 @@
 """The fields of dataclasses, attrs classes, msgspec structs and pydantic models."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 import itertools

@@ -1,7 +1,5 @@
 """Carries an argument or a result by its annotation. The wire form is plain JSON."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import json
@@ -20,6 +18,7 @@ from .references import Referable
 from .step_refs import has_markers, steps_for_bytes
 from .time_zones import with_datetimes, with_zones
 from .value_types import is_binary, is_reshaped, is_typed, scalar_types
+lazy from . import conversion  # it loads msgspec
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -193,7 +192,7 @@ class Codec:
 
     @cached_property
     def _adapted(self) -> Any:
-        return _conversion().adapted(self._hint)
+        return conversion.adapted(self._hint)
 
     @cached_property
     def _unsupported(self) -> str:
@@ -205,27 +204,19 @@ class Codec:
         return ""
 
     def _to_plain(self, value: Any) -> Any:
-        data = _conversion().to_plain(value, self._field)
+        data = conversion.to_plain(value, self._field)
         return with_zones(data, value) if self._keeps_zones else data
 
     def _from_plain(self, data: Any) -> Any:
         if self._unsupported:
             raise InvalidArgumentError(self._unsupported, field=self._field)
         try:
-            return _conversion().from_plain(data, self._adapted, self._field)
+            return conversion.from_plain(data, self._adapted, self._field)
         except InvalidArgumentError:
             # Zones are read only now, because a text of their form may be meant as a string.
             if (zoned := with_datetimes(data, self._field)) == data:
                 raise
-        return _conversion().from_plain(zoned, self._adapted, self._field)
-
-
-@lru_cache(maxsize=1)
-def _conversion() -> Any:
-    """Loads msgspec at the first use. An import statement takes longer than the conversion of a small value."""
-    from . import conversion
-
-    return conversion
+        return conversion.from_plain(zoned, self._adapted, self._field)
 
 
 def _initialized_again(value: Any) -> Any:

@@ -1,7 +1,5 @@
 """Compares a value, field by field, with what a receiver would rebuild from its JSON form."""
 
-from __future__ import annotations
-
 import datetime
 import enum
 import os

@@ -4,8 +4,6 @@ msgspec covers dataclasses, attrs classes and most of the standard library. This
 enums with any values, and the unions that msgspec rejects because it cannot tell their members apart by JSON type.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import enum

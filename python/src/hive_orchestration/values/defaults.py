@@ -1,7 +1,5 @@
 """Finds what decoding has filled into a value, such as a field's default, and puts earlier fillings in its place."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import functools
@@ -18,6 +16,7 @@ from .comparison import differences, parts_of
 from .set_order import with_sorted_sets
 from .time_zones import check_zones, with_zones, without_zones
 from .value_types import is_model, is_struct
+lazy from .conversion import to_plain
 
 REPLAY_ADVICE = "use a type that accepts it; validators run in every replay, so compare with the clock only in a step"
 
@@ -102,8 +101,6 @@ def _restored(data: Any, rebuild: Callable[[Any], Any], remember: Remember) -> A
 def _written(value: Any) -> Any:
     """The JSON form of any value with all its defaults, or None if it has none."""
     try:
-        from .conversion import to_plain
-
         output = to_plain(value, "")
     except Exception:  # a serializer can raise anything
         return None

@@ -1,8 +1,6 @@
 """JSON turns the keys of dicts into strings. This restores them for the annotations that msgspec does not cover, and
 reports those that no annotation restores."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter, abc
 from collections.abc import Callable

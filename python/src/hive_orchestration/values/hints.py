@@ -1,7 +1,5 @@
 """Reads the annotations of a task function, including postponed ones and those that cannot be evaluated."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 import typing

@@ -1,20 +1,17 @@
 """Checks a value whose receiver's annotation is unknown, such as that of a message."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..errors import InvalidArgumentError
 from .dict_keys import check_keys
 from .time_zones import check_zones, named_zones, with_datetimes, with_zones
+lazy from .conversion import to_plain
 
 
 def with_named_zones(value: Any, field: str) -> Any:
     """The JSON form of a value that has named time zones, with their names. Any other value stays as it is."""
     if not named_zones(value):
         return value
-    from .conversion import to_plain
-
     return with_zones(to_plain(value, field), value)
 
 

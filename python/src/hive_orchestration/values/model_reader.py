@@ -6,13 +6,14 @@ second validator from a copy of the model's core schema. That validator runs the
 and it also reads the written names.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
+
+lazy import pydantic
+lazy from pydantic_core import SchemaError, SchemaValidator
 
 Schema = dict[str, Any]
 Path = list[str | int]
@@ -68,9 +69,6 @@ def path_of(location: tuple[str | int, ...]) -> str:
 @functools.lru_cache(maxsize=1024)
 def _validator_of(model: Any, _own_validator: object) -> Any:
     """None if the model's own validator will do. That one is part of the key, because ``model_rebuild`` replaces it."""
-    import pydantic
-    from pydantic_core import SchemaError, SchemaValidator
-
     if model.model_validate_json.__code__ is not pydantic.BaseModel.model_validate_json.__code__:
         return None  # the model has its own way to read JSON
     if not model.__pydantic_complete__:

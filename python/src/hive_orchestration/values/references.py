@@ -1,7 +1,5 @@
 """The JSON form of a file, ``{"$file": HASH, "bytes": N}``, and the fields of a TaskSpec that name files."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Sorts the sets in a step's arguments. Their order differs between processes, and would change the cache key."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
 from typing import Any

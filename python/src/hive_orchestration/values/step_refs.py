@@ -7,8 +7,6 @@ A marker is an object with one of these keys, and optionally a ``path`` of indic
 - ``{"hive_item": true}``: the current item of an array.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

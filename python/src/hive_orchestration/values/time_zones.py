@@ -2,12 +2,11 @@
 
 So the zone's name follows the offset, as in RFC 9557: ``2027-03-27T09:00:00+01:00[Europe/Oslo]``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any
+lazy from zoneinfo import ZoneInfo
 
 from ..errors import InvalidArgumentError
 from .class_fields import is_root_model, members_by_key, objects_in
@@ -75,8 +74,6 @@ def _replaced(plain: Any, replace: Callable[[str, str], Any]) -> Any:
 
 
 def _datetime_of(text: str, name: str, field: str) -> datetime:
-    from zoneinfo import ZoneInfo
-
     try:
         time, zone = datetime.fromisoformat(text.replace("Z", "+00:00")), ZoneInfo(name)
         # Converting would move a time that the zone skips. It remains for an offset that the zone no longer has.

@@ -1,7 +1,5 @@
 """Tells which annotations need more than plain JSON, without importing the libraries that they come from."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 import enum

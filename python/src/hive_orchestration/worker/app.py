@@ -1,9 +1,7 @@
 """``Hive``: an application, with its functions, its client and its worker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
 
 from ..authoring.app_link import AppLink
 from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
@@ -19,10 +17,7 @@ from ..messages.specs import Limits
 from . import Worker
 from .options import check_app
 
-if TYPE_CHECKING:
-    from typing import Concatenate, ParamSpec
-
-    P = ParamSpec("P")
+P = ParamSpec("P")
 Result = TypeVar("Result")
 Hook = TypeVar("Hook", bound=SubmitHook)
 

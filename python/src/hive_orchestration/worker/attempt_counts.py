@@ -1,15 +1,11 @@
 """How many attempts a task has left, by the node's count and by its function's declaration."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..context import Context
 from ..messages.entries import DEFAULT_ATTEMPTS, has_history
-
-if TYPE_CHECKING:
-    from ..authoring.tasks import TaskFunction
-    from ..durable.api.context_calls import ContextCalls
+lazy from ..authoring.tasks import TaskFunction
+lazy from ..durable.api.context_calls import ContextCalls
 
 
 class CountingContext(Context):

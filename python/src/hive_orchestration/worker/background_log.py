@@ -3,8 +3,6 @@
 A task can hang inside a logging handler, or with the lock of ``logging``. Every later message then waits for ever.
 """
 
-from __future__ import annotations
-
 import contextvars
 import functools
 import logging

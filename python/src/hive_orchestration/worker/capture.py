@@ -1,7 +1,5 @@
 """Copies what a task function prints and logs to its task's log."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

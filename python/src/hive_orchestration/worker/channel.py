@@ -1,7 +1,5 @@
 """Messages between a worker and its child processes."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import select

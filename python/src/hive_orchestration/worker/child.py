@@ -10,8 +10,6 @@ WAITING says that a wait for other tasks begins or ends, and STEP how long a try
 On the second connection, the child lists its hung handlers as JSON.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import functools

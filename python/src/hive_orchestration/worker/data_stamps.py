@@ -1,7 +1,5 @@
 """Notices external paths that have changed since a plan took their fingerprints."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Drills: a workflow runs in eager mode, once for each of its steps and each fault."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import functools

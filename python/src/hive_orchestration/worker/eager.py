@@ -1,7 +1,5 @@
 """Eager mode: ``submit()`` runs the task in place, without a node or a worker."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import itertools

@@ -1,17 +1,14 @@
 """The checks that a node makes before it creates a task, for eager mode."""
 
-from __future__ import annotations
-
 from ..errors import AlreadyExistsError
 from ..messages.answers import Task
 from ..messages.specs import Spec
 from .eager_store import EagerStore, unsupported
+lazy from ..outbox.spec_check import check_request  # most direct calls never need the outbox
 
 
 def check_fields(request: bytes) -> None:
     """Raises InvalidArgumentError for a field that a node with default limits refuses."""
-    from ..outbox.spec_check import check_request  # most direct calls never need the outbox
-
     check_request(request)
 
 

@@ -1,7 +1,5 @@
 """Keyed handles in eager mode: a message runs its function until that waits for the next one."""
 
-from __future__ import annotations
-
 import contextvars
 import threading
 from collections import Counter, OrderedDict

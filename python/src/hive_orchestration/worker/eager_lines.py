@@ -1,7 +1,5 @@
 """Serial unique keys in eager mode: a task that is submitted while the key's previous holder runs waits for its end."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from ..errors import AlreadyExistsError

@@ -1,7 +1,5 @@
 """Keeps the tasks of an ``eager()`` block, and answers a client's requests about them as a node would."""
 
-from __future__ import annotations
-
 import json
 import logging
 import math

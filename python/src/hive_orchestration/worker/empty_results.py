@@ -4,11 +4,9 @@ The node does not store an empty result, so such an input looks like that of a s
 skipped. Only the state of the earlier step and the return annotation of its function tell them apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import closing
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..durable.results.values import BINARY_TYPE
 from ..errors import PermissionDeniedError
@@ -16,11 +14,9 @@ from ..messages.exchange import Steps, get, once
 from ..transport.blocking import BlockingConnections
 from ..transport.retries import Nodes
 from .session import inputs_of
-
-if TYPE_CHECKING:
-    from ..authoring.signatures import Signature
-    from ..authoring.tasks import TaskFunction
-    from ..transport.settings import Settings
+lazy from ..authoring.signatures import Signature
+lazy from ..authoring.tasks import TaskFunction
+lazy from ..transport.settings import Settings
 
 _EMPTY_BYTES = {"payload": {"base64": ""}, "content_type": BINARY_TYPE}
 

@@ -4,20 +4,16 @@ A kept entity is an event loop that nobody runs. All its attempts run in one tas
 variables the function shares. Each attempt enters and leaves the package's own hooks, and between them runs that loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import marshal
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..context import current
 from ..durable.machine.protocol import Fate
 from ..reports.encoding import Report
-
-if TYPE_CHECKING:
-    from ..durable.api.context_calls import ContextCalls
+lazy from ..durable.api.context_calls import ContextCalls
 
 _ENTITY_BYTES = 40_000
 _BYTES_PER_ENCODED_BYTE = 10  # measured with small messages, and with states that consist of small dicts

@@ -1,7 +1,5 @@
 """Ends a worker or child process after its stop hooks, as an interpreter does, but within a time limit."""
 
-from __future__ import annotations
-
 import atexit
 import logging
 import os

@@ -4,8 +4,6 @@ The failure hooks run only then. The task's outcome is stored by that time, so n
 for a task that is retried after all.
 """
 
-from __future__ import annotations
-
 import functools
 import logging
 import threading

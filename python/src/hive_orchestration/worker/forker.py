@@ -8,8 +8,6 @@ With ``start_method="spawn"``, the forker is a new interpreter that has imported
 therefore inherit nothing of the program, and import it themselves.
 """
 
-from __future__ import annotations
-
 import _socket
 import functools
 import multiprocessing.spawn

@@ -1,7 +1,5 @@
 """What process mode must do differently under gevent's monkey patching."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Callable

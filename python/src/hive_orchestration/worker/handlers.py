@@ -1,24 +1,20 @@
 """Lists the program's code that is running in this process, so that the watchdog can tell which of it hangs."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import sys
 import threading
 import time
 import traceback
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..base.interpreter import frames_of, waiter_of
 from ..durable.event_loop.tasks import function_task_of
 from .monitor import Monitor
 from .monitor_process import GRACE_SECONDS
+lazy from ..durable.drivers.steps import Step
 
 HUNG_LINE = "a handler is hung %s: it has ignored its timeout or cancel%s"
-
-if TYPE_CHECKING:
-    from ..durable.drivers.steps import Step
 
 
 class _ThreadIds(threading.local):

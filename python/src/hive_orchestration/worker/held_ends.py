@@ -1,7 +1,5 @@
 """The ends of steps that wait for their attempt's next report (docs/internals/worker-protocol.md, "Held ends")."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Code that runs when a worker starts and stops, around each task, and after a task has failed for good."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect

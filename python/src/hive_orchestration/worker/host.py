@@ -1,17 +1,14 @@
 """What a worker offers to its attempts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
-if TYPE_CHECKING:
-    from ..authoring.tasks import TaskFunction
-    from ..durable.links.link import Services
-    from ..transport.settings import Settings
-    from .handlers import Handlers
-    from .hooks import Around
-    from .options import WorkerOptions
+lazy from ..authoring.tasks import TaskFunction
+lazy from ..durable.links.link import Services
+lazy from ..transport.settings import Settings
+lazy from .handlers import Handlers
+lazy from .hooks import Around
+lazy from .options import WorkerOptions
 
 ReadInputs = Callable[[Any], list[Mapping[str, Any]]]
 """Fetches what the run of a step needs from the node."""

@@ -1,7 +1,5 @@
 """What a forked child inherits from the program, and must not use as its own: connections and exit handlers."""
 
-from __future__ import annotations
-
 import _socket  # gevent replaces the classes of socket with ones that change a descriptor's mode
 import atexit
 import logging

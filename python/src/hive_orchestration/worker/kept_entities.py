@@ -1,7 +1,5 @@
 """Keeps suspended entities in memory, so that their next messages need no replay."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import Awaitable, Callable

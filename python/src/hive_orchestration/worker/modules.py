@@ -1,7 +1,5 @@
 """Notices a call that was meant for other code: a function of the same name in another module, or other parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import Any

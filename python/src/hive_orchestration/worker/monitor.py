@@ -1,7 +1,5 @@
 """The worker's end of its monitor, which :mod:`.monitor_process` describes."""
 
-from __future__ import annotations
-
 import faulthandler
 import itertools
 import logging

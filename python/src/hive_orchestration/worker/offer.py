@@ -1,7 +1,5 @@
 """What a worker registers with."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds paths among a cached function's arguments. The cache key has their text, but not their content."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from itertools import islice

@@ -1,7 +1,5 @@
 """Process mode, the parent's side: each slot's thread hands its task to a child and waits for the end."""
 
-from __future__ import annotations
-
 import functools
 import json
 import logging

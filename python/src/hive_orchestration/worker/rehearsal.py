@@ -1,7 +1,5 @@
 """Replays the unfinished runs of a cluster against a worker's code, without running a step or recording anything."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent import futures

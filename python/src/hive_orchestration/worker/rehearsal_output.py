@@ -1,7 +1,5 @@
 """What ``python -m hive_orchestration rehearse`` prints."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import sys

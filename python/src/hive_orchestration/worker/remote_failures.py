@@ -1,7 +1,5 @@
 """Carries a task's exception from a child process to the failure hooks in the worker's main process."""
 
-from __future__ import annotations
-
 import pickle
 from contextlib import suppress
 from typing import Any

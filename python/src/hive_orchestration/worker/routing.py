@@ -3,8 +3,6 @@
 typescript/src/worker/routing.ts does the same.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ A thread that would only wait sends its report itself, so that a step of a chain
 results travel on a thread and connection of their own, so that a slow upload does not hold up other tasks.
 """
 
-from __future__ import annotations
-
 import functools
 import time
 from collections.abc import Callable, Mapping, Sequence

@@ -13,8 +13,6 @@ node knows that the attempt was the last, as with a step's retry condition, the 
 process mode, it is then a ``TaskError`` with the exception's message.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import sys

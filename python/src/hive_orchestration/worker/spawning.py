@@ -4,8 +4,6 @@ The child imports the main script, as :mod:`multiprocessing` does. If that or an
 child takes everything from there, so closures work. Otherwise it unpickles the functions and hooks by their names.
 """
 
-from __future__ import annotations
-
 import importlib
 import logging
 import multiprocessing.spawn

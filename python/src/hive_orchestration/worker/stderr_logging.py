@@ -1,7 +1,5 @@
 """The logging of a worker whose program has configured none."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Tracks the jobs of ``asyncio.to_thread``, which keep running when the coroutine that awaits them is canceled."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor

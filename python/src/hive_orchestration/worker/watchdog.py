@@ -4,8 +4,6 @@ A handler is hung when it still runs after the grace period that follows its tim
 tells the node, and takes its slot back. Too many of them end the worker.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math
@@ -13,7 +11,7 @@ import threading
 import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..base.awaiters import chain_of
 from ..client.nested_waits import unfinished_of
@@ -27,9 +25,7 @@ from .options import WorkerOptions
 from .run import Run
 from .session import Registration
 from .slots import Slots
-
-if TYPE_CHECKING:
-    from ..durable.drivers.steps import Step
+lazy from ..durable.drivers.steps import Step
 
 _log = logging.getLogger("hive_orchestration.worker")
 

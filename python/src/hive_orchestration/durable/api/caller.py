@@ -1,7 +1,5 @@
 """What all journal calls have in common: they are admitted and matched, and then give a result or a handle."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import sys

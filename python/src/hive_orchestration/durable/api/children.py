@@ -1,7 +1,5 @@
 """Turns the arguments of ``ctx.call`` into the API's request for a child."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 

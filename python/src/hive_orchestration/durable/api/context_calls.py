@@ -1,7 +1,5 @@
 """Turns a function's calls into calls of the machine: checks their arguments, and encodes them."""
 
-from __future__ import annotations
-
 import functools
 import json
 import uuid

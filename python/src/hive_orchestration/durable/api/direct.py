@@ -1,7 +1,5 @@
 """Runs a workflow that is called directly, without a node. Its options apply, and its end handles unfinished work."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable
 from typing import Any

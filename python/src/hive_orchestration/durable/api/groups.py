@@ -1,7 +1,5 @@
 """What the machine does not know of ``ctx.all`` and ``ctx.first``: the function's own coroutines, and siblings."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import weakref

@@ -1,7 +1,5 @@
 """``ctx.send`` and ``ctx.ask``: the node delivers a message and records it in one command."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Separates the options of a step from the keywords for its function, and chooses its retry policy."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

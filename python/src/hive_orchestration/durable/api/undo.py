@@ -4,8 +4,6 @@ A replay meets the same results in the same order, and so decides the same. The 
 changed code.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Tells a function's bugs from the failures that its author has foreseen."""
 
-from __future__ import annotations
-
 import asyncio
 
 from ...context import TaskError, TaskStoppedError

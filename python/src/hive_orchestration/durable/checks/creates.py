@@ -1,7 +1,5 @@
 """Finds the tasks and plans that a durable function creates, and the signals that it sends, outside its steps."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

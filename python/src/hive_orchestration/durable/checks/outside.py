@@ -3,8 +3,6 @@
 Such work can still lead to journal calls, so results and the machine's decisions wait for it, up to a time limit.
 """
 
-from __future__ import annotations
-
 import time
 
 from ..event_loop.run_loop import RunLoop

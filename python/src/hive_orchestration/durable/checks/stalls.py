@@ -1,7 +1,5 @@
 """Notices durable functions that neither make nor await a journal call for long, as when they wait for a lock."""
 
-from __future__ import annotations
-
 import threading
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The driver for plain functions: the calling thread waits, and is at rest while it does."""
 
-from __future__ import annotations
-
 import threading
 import time
 from typing import Any, NoReturn

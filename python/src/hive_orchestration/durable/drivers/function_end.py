@@ -1,10 +1,8 @@
 """Finds the exception, if any, with which a function ends, and decides which report ends its attempt."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...context import TaskError
 from ...reports.encoding import Report
@@ -17,9 +15,7 @@ from ..results.resolved import advice_after_bug
 from ..results.values import failed_number, members_of, misfit_signal, nearest_failed_number, withdrawal
 from .replayer import Replayer
 from .restarts import NEEDS_SHIELD
-
-if TYPE_CHECKING:
-    from ..api.handles import Read
+lazy from ..api.handles import Read
 
 FateOf = Callable[[BaseException], Fate]
 

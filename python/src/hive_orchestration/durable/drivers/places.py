@@ -1,7 +1,5 @@
 """Tells where code runs: in the function, a step or a scope. Each copies the task's context variables."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import threading

@@ -1,7 +1,5 @@
 """Connects the machine of one attempt to the world: the lock, the clock, the node, the steps and the task's log."""
 
-from __future__ import annotations
-
 import contextvars
 import functools
 import threading

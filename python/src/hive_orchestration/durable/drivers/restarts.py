@@ -1,7 +1,5 @@
 """Tracks a restart from the call of ``ctx.restart`` until the function's end."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import sys

@@ -1,7 +1,5 @@
 """``ctx.shield()``: keeps cancels away from the calls in a block."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Runs the body of a step, and tells the machine how each try ended."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import dataclasses

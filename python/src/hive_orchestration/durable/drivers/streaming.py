@@ -1,7 +1,5 @@
 """``ctx.emit``: sends what one try of a step appends to the task's stream."""
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from typing import Any

@@ -1,7 +1,5 @@
 """The asyncio tasks of an async function, and the errors in them that nobody has handled."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -7,8 +7,6 @@ A step whose task only has a done callback is *observed*. It may be background w
 of a race. So it gets a few seconds before it is canceled, and its failure only gives a warning.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Container, Iterable
 from typing import Any

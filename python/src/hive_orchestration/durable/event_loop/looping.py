@@ -1,7 +1,5 @@
 """The driver for async functions: it asks the machine whenever the function's code on an event loop is at rest."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

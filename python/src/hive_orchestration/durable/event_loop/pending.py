@@ -1,7 +1,5 @@
 """The futures that journal calls give to async functions. Awaiting one watches its call in the machine."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import itertools

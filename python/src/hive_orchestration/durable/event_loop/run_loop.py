@@ -5,8 +5,6 @@ in a direct call. Steps and hooks stay on the host. So the code is at rest when 
 the code starts outside steps passes through one of these methods.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import functools

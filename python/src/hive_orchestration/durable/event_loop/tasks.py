@@ -1,7 +1,5 @@
 """The asyncio tasks that run a workflow's code."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, NoReturn, Protocol

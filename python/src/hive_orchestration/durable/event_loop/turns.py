@@ -1,7 +1,5 @@
 """Runs the loops of all attempts on one host from a single callback, so a batch of answers wakes it once."""
 
-from __future__ import annotations
-
 import asyncio
 import weakref
 from collections import deque

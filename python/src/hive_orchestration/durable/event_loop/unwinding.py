@@ -1,7 +1,5 @@
 """Unwinds the waiting code of an async function, at the end of its attempt or for a restart."""
 
-from __future__ import annotations
-
 import asyncio
 
 from ..drivers.restarts import Restart

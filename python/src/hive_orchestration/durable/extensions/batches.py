@@ -1,7 +1,5 @@
 """``ctx.batch``: collects the signals of one name."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import weakref

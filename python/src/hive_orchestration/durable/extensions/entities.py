@@ -1,7 +1,5 @@
 """``ctx.serve``: handles one message at a time, and records the state after each."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect

@@ -1,7 +1,5 @@
 """Which of a handler's exceptions reject its message."""
 
-from __future__ import annotations
-
 from ...context import TaskError, TaskStoppedError
 from ...errors import InvalidArgumentError
 from ...messages.entries import COMPLETED, STEP

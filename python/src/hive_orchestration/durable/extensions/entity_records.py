@@ -1,7 +1,5 @@
 """The steps in which an entity records its state, so that changed code cannot change its past."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import deque

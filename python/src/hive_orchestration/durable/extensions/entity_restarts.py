@@ -1,7 +1,5 @@
 """When an entity restarts."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

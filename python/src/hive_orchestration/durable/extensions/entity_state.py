@@ -1,7 +1,5 @@
 """The state of an entity, which must be the same before and after a restart has sent it through JSON."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 import inspect
@@ -14,7 +12,7 @@ from datetime import date, time, timedelta
 from enum import Enum
 from numbers import Number
 from types import FunctionType, MethodType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from uuid import UUID
 
 from ...base.interpreter import held_by
@@ -25,9 +23,7 @@ from ...values.defaults import completed
 from ...values.references import Referable
 from ...values.time_zones import check_zones
 from ..extension import json_of, slots_of
-
-if TYPE_CHECKING:
-    from ...authoring.signatures import Signature
+lazy from ...authoring.signatures import Signature
 
 PARAMETER = "state"
 

@@ -1,7 +1,5 @@
 """Gives each handler its own context variables, without the cost of an asyncio task."""
 
-from __future__ import annotations
-
 import contextvars
 import inspect
 from collections.abc import Callable, Coroutine, Generator

@@ -1,7 +1,5 @@
 """The work that an entity's handlers have left running, which a restart or a return would cancel."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ...base.interpreter import unhandled_error_of

@@ -1,7 +1,5 @@
 """Keeps the closed entries of suspended functions, so that their next assignments can leave them out."""
 
-from __future__ import annotations
-
 import marshal
 import threading
 from collections import OrderedDict

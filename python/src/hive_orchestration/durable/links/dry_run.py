@@ -1,7 +1,5 @@
 """Replays a journal without a node. No step runs, and nothing is recorded or logged."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import json

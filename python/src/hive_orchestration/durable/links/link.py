@@ -1,7 +1,5 @@
 """How an attempt's records reach the node."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

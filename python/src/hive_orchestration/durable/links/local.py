@@ -1,7 +1,5 @@
 """A journal in memory, for functions that run without a node."""
 
-from __future__ import annotations
-
 import contextvars
 import json
 import threading

@@ -1,7 +1,5 @@
 """Process mode: the replayer runs in a child process, and its requests go through the parent's session."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from collections.abc import Callable, Mapping, Sequence

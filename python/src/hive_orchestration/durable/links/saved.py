@@ -1,7 +1,5 @@
 """Reads a saved journal, and says what is wrong with a malformed one."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A function's journal calls, and groups of them. Drivers make and read these objects; the machine changes them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from ...messages.entries import ASK, CALL, STEP, TIMEOUT, Entry, Key

@@ -1,7 +1,5 @@
 """Compares the code with its journal: what lies ahead of a call, and whether the two have diverged."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Which unfinished calls a function's end awaits, and which it cancels."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable
 
 from ...messages.entries import FAILED, STEP, Key

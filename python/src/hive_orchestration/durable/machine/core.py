@@ -1,7 +1,5 @@
 """One attempt of a durable function: replays what is recorded, starts what is new, and decides how the attempt ends."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Container, Iterable, Mapping
 from functools import partial

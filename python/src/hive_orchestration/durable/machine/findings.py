@@ -1,7 +1,5 @@
 """What an attempt finds wrong with its function."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ...messages.entries import SIGNAL, TIMEOUT, Key

@@ -1,7 +1,5 @@
 """Notices when a false guard changes the order of equal calls, which only that order tells apart."""
 
-from __future__ import annotations
-
 import itertools
 
 from .calls import Call

@@ -1,7 +1,5 @@
 """The end of a step that travels with the next report (docs/internals/worker-protocol.md, "Held ends")."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """A worker's copy of one journal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

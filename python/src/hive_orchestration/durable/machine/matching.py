@@ -1,7 +1,5 @@
 """Finds the journal entry of each call: by the digest of its arguments, and otherwise by its count."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name

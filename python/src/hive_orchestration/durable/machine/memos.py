@@ -1,7 +1,5 @@
 """Memos: they record what a driver has decided without a call of the function, so that replays decide alike."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """How one attempt differs from others. The rest of the runtime never reads an option."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable
 from typing import NamedTuple

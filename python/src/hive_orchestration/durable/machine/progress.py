@@ -1,7 +1,5 @@
 """How far a function has come in its journal."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Sized

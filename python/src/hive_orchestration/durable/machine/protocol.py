@@ -1,7 +1,5 @@
 """What the machine and its drivers say to each other."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass

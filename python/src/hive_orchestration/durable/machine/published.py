@@ -1,7 +1,5 @@
 """``ctx.publish``: the named values of one attempt, on their way to the node."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The records that an attempt sends, and the notes that travel with them."""
 
-from __future__ import annotations
-
 import itertools
 from collections import deque
 from collections.abc import Mapping

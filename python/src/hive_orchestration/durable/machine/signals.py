@@ -1,7 +1,5 @@
 """Which signals a function has taken."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """The parts of a machine, and the questions that drivers and extensions may ask of it."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """How long a function that only waits keeps its slot, and the report that then suspends it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Nothing tells the machine that a thread has started or ended, so it cannot hold a result back for a slower thread.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 _ADVICE = "a replay cannot repeat the timing of threads, so use ctx.start or an async def if the function depends on it"

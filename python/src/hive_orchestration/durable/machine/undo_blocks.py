@@ -1,7 +1,5 @@
 """Keeps the open undo blocks in the journal, so that changed code cannot lose an undo that the run still owes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, NamedTuple

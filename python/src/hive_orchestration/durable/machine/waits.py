@@ -5,8 +5,6 @@ delivered only while the function waits for it, and the lowest journal number al
 of a false guard goes before that, because the code that wrote the journal did not wait there.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 from collections import deque

@@ -4,8 +4,6 @@ A job is queued, and then sends one record. The job of a step may first open its
 outcome. It is queued again if the entry stays open for another try.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import Any

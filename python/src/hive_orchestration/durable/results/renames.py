@@ -4,8 +4,6 @@ The sign is an object of which the type ignores one field and lacks another. Unc
 a step returns a service's JSON for a narrower type. Such a result is recorded with a message, and is never checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 

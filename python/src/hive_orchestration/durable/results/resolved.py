@@ -1,7 +1,5 @@
 """Checks the results that an operator has given to steps, because the node does not know their types."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Gives every replay the typed values that the function saw first, although defaults or the clock have changed."""
 
-from __future__ import annotations
-
 import functools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """``raises=``: records a step's exception, and rebuilds it for the function without imports or constructors."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

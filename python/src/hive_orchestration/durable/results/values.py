@@ -1,7 +1,5 @@
 """Turns the results of steps into JSON, and closed entries back into what the function sees."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import inspect

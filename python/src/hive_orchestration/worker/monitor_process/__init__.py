@@ -7,8 +7,6 @@ worker's parent, and also starts fresh processes. Any other is the worker's chil
 The monitor runs this folder without the package. To stay small, it imports only what an idle monitor needs.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

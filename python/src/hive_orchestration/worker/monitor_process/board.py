@@ -1,15 +1,11 @@
 """The layout of the board, the file that a worker shares with its monitor."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import struct
 from collections.abc import Iterator
-
-TYPE_CHECKING = False  # importing typing would cost a megabyte
-if TYPE_CHECKING:
-    from typing import Any
+lazy import tempfile
+lazy from typing import Any  # importing typing would cost a megabyte
 
 PULSE = struct.Struct("dd")
 """At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
@@ -38,8 +34,6 @@ def new_board() -> int:
     if hasattr(os, "memfd_create"):
         file = os.memfd_create("hive-monitor")
     else:
-        import tempfile
-
         with tempfile.TemporaryFile() as unnamed:
             file = os.dup(unnamed.fileno())
     os.ftruncate(file, BOARD_BYTES)

@@ -1,7 +1,5 @@
 """Acts for a worker whose pulse has stopped: keeps its session, finds the lock's holder, and kills a hung one."""
 
-from __future__ import annotations
-
 import marshal
 import mmap
 import os
@@ -9,6 +7,13 @@ import select
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+lazy import http.client
+lazy import json
+lazy import socket
+lazy import ssl
+lazy from _remote_debugging import RemoteUnwinder
+lazy from typing import Any  # importing typing would cost a megabyte
+lazy from urllib.parse import urlsplit
 
 from . import (
     BLOCKED_REASON,
@@ -35,10 +40,6 @@ from .board import (
     SIGNALS,
     records_of,
 )
-
-TYPE_CHECKING = False  # importing typing would cost a megabyte
-if TYPE_CHECKING:
-    from typing import Any
 
 _KEEP_SECONDS = 300.0
 _TURN_SECONDS = 0.5
@@ -115,8 +116,6 @@ class _StandIn:
     def part(self) -> bool:
         """Call once the worker has died. Ends its session, if it has handed that over."""
         if self._settings["parting"]:
-            import json
-
             reports, blocker = self._settings["parting"]
             self._send_heartbeat()
             self._leave([json.loads(one) for one in reports], blocker)
@@ -150,8 +149,6 @@ class _StandIn:
     def _holder(self) -> int:
         """The native id of the thread that holds the lock, from the worker's memory; 0 if that cannot be read."""
         with suppress(Exception):  # the module is private, and the worker's memory can change while it reads
-            from _remote_debugging import RemoteUnwinder
-
             unwinder = RemoteUnwinder(self._pid, only_active_thread=True)
             return int(unwinder.get_stack_trace()[0].threads[0].thread_id)
         return 0
@@ -191,8 +188,6 @@ class _StandIn:
 
     def _held(self) -> dict[int, dict[str, Any]]:
         """The attempts that the worker holds, by their places. One that it is just writing is left out."""
-        import json
-
         held = {}
         for offset, record in records_of(self._board):
             with suppress(ValueError):
@@ -248,8 +243,6 @@ class _StandIn:
     def _open_session(self) -> Mapping[str, Any]:
         """Registers as the worker would, so that it keeps its attempts, and returns the answer to a first heartbeat.
         The worker's own next session replaces this one."""
-        import json
-
         settings = self._settings
         settings["api_urls"].sort(key=self._session.startswith)  # the node that has failed comes last
         for url in settings["api_urls"] if (running := self._running()) else ():
@@ -263,12 +256,6 @@ class _StandIn:
 
     def _request(self, method: str, target: str, body: object = None, timeout: float = 5.0) -> Mapping[str, Any]:
         """The answer to a request for this URL; empty if there is none."""
-        import http.client
-        import json
-        import socket
-        import ssl
-        from urllib.parse import urlsplit
-
         settings, url = self._settings, urlsplit(target)
         if not url.netloc:  # there is no session
             return {}

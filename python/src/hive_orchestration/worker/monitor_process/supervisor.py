@@ -1,7 +1,5 @@
 """The monitor of a worker command: the worker's parent, which passes signals on and starts fresh processes."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import signal

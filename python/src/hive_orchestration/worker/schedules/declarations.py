@@ -4,8 +4,6 @@ A stored schedule carries a :class:`Mark` among its task's annotations. A worker
 in its labels, so other workers can tell which declarations still belong to running code.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import sys

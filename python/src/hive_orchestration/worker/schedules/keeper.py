@@ -1,7 +1,5 @@
 """The thread that looks after a worker's declared schedules, so that no trouble with them holds up a task."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import shlex

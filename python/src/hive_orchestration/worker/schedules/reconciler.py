@@ -7,8 +7,6 @@ when no running worker has the newer. So an old worker that restarts undoes noth
 A schedule that has left the code gets an automatic pause, which the node keeps apart from an operator's.
 """
 
-from __future__ import annotations
-
 import logging
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Tells a schedule that was removed from this program's code from one that belongs to other code."""
 
-from __future__ import annotations
-
 import importlib.util
 import itertools
 import sys

@@ -1,7 +1,5 @@
 """``manage.py hive_worker``."""
 
-from __future__ import annotations
-
 import argparse
 import logging
 import sys
