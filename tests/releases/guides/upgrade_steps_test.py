@@ -21,7 +21,7 @@ def test_a_listed_page_must_fail():
 
 
 def test_only_rows_with_a_step_on_the_pages_of_later_releases_count(tmp_path):
-    for name in ("1.3", "1.4", "1.10", "2.0", "editions"):
+    for name in ("1.3", "1.4", "1.10", "2.0", "notes"):
         (tmp_path / f"{name}.md").write_text(
             f"| Page | What to do |\n|---|---|\n| `docs/{name}.md` | Use `a`. |\n| `docs/no-step.md` | |\n"
             "| `--flag` | Remove it. |\n\nSee `docs/prose.md`.\n"
