@@ -196,8 +196,8 @@ void command_generator::fill_journal_request(v1::Command& command) {
 }
 
 v1::Command command_generator::next_with_journals() {
-  has_journals_ = true;
-  if (!has_resources_.has_value()) {
+  if (!has_journals_) {
+    has_journals_ = true;
     has_resources_ = false;
     has_versions_ = random_.is_one_in(2);
   }
