@@ -257,6 +257,11 @@ argo_step argo_flattener::add_work(const argo_map& used, const argo_scope& scope
     read_files(used, scope, step, made);
     read_memoize(used, scope, step);
     step.mutable_task()->set_payload(with_argo_code(step.task().payload()));
+    if (step.task().payload().contains("${{ raw(")) {
+      findings_.add_notice(used.where(),
+                           "values are pasted into this code, as in Argo, so its interpreter would run any code in "
+                           "them; pass untrusted text through env");
+    }
     wait_for_raw_artifacts(step, used.where(), begin);
   }
   add(std::move(step), begin, used.where());

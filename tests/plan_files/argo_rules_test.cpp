@@ -40,13 +40,16 @@ TEST_CASE("Argo's code takes values as pasted text, and its shell goes on after 
 }
 
 TEST_CASE("an Argo join says that it runs after a skipped need") {
-  const packed_plan plan =
-      read_valid(workflow("  - name: main\n    steps:\n    - - {name: first, template: echo}\n"
-                          "    - - {name: maybe, template: echo, when: '{{steps.first.outputs.result}} == a'}\n"
-                          "      - {name: surely, template: echo}\n    - - {name: join, template: echo}\n" +
-                          echo));
+  const packed_plan plan = read_valid(workflow(
+      "  - name: main\n    dag:\n      tasks:\n      - {name: first, template: echo}\n"
+      "      - {name: surely, template: echo, dependencies: [first]}\n"
+      "      - {name: maybe, template: echo, dependencies: [first], when: '{{tasks.first.outputs.result}} == a'}\n"
+      "      - {name: sure-join, template: echo, dependencies: [first, surely]}\n"
+      "      - {name: join, template: echo, dependencies: [maybe, surely]}\n" +
+      echo));
   CHECK(trigger_of(step_named(plan, "surely")).empty());
-  CHECK(trigger_of(step_named(plan, "join")) == " COMPLETED");
+  CHECK(trigger_of(step_named(plan, "sure-join")) == " COMPLETED");
+  CHECK(trigger_of(step_named(plan, "join")) == " NONE_FAILED");
 }
 
 TEST_CASE("a step behind an Argo approval that may fail says that it runs anyway") {

@@ -17,9 +17,10 @@ TEST_CASE("a container becomes a process, named by its template, that is tried o
   CHECK(plan.step(0).task().type() == "process");
   CHECK(plan.step(0).task().retry().max_attempts() == 1);
   CHECK(plan.step(0).has_templates());
-  CHECK(json::parse(plan.step(0).task().payload()) == json{{"argv", {"sh", "-c", "echo $HOME ${{ plan.name }}"}},
-                                                           {"env", {{"A", "b"}, {"EMPTY", ""}}},
-                                                           {"cwd", "/tmp"}});
+  CHECK(json::parse(plan.step(0).task().payload()) ==
+        json{{"argv", {"sh", "-c", "set +eu +o pipefail; echo $HOME ${{ raw(plan.name) }}"}},
+             {"env", {{"A", "b"}, {"EMPTY", ""}}},
+             {"cwd", "/tmp"}});
 }
 
 TEST_CASE("a script becomes a script with its interpreter") {
@@ -35,10 +36,12 @@ TEST_CASE("arguments of a script stand before it, and without a source only they
   const auto payload_of = [](const std::string& script) {
     return json::parse(read(workflow("  - {name: main, script: " + script + "}\n")).step(0).task().payload());
   };
-  CHECK(payload_of("{command: [sh], args: [-x], source: ls}") == json{{"script", "ls"}, {"interpreter", {"sh", "-x"}}});
+  CHECK(payload_of("{command: [sh], args: [-x], source: ls}") ==
+        json{{"script", "set +eu +o pipefail; ls"}, {"interpreter", {"sh", "-x"}}});
   CHECK(payload_of("{command: [ls], args: [-l]}") == json{{"argv", {"ls", "-l"}}});
-  CHECK(payload_of("{source: ls}") == json{{"script", "ls"}});
-  CHECK(payload_of("{command: [sh, -c], source: ls}") == json{{"script", "ls"}, {"interpreter", {"sh"}}});
+  CHECK(payload_of("{source: ls}") == json{{"script", "set +eu +o pipefail; ls"}});
+  CHECK(payload_of("{command: [sh, -c], source: ls}") ==
+        json{{"script", "set +eu +o pipefail; ls"}, {"interpreter", {"sh"}}});
   CHECK(payload_of("{command: [sh, -c], source: '#!/bin/x'}") == json{{"script", "#!/bin/x"}});
 }
 
@@ -67,7 +70,7 @@ TEST_CASE("stages run one after the other, and the steps of a stage beside each 
                     "    - - {name: b, template: echo}\n      - {name: c, template: echo}\n"
                     "    - - {name: d, template: echo}\n" +
                     echo));
-  CHECK(outline(plan) == lines{"a:", "b: a", "c: a", "d: b c"});
+  CHECK(outline(plan) == lines{"a:", "b: a", "c: a", "d: b c COMPLETED"});
 }
 
 TEST_CASE("tasks of a DAG need what they depend on, in any order of the file") {
@@ -78,7 +81,7 @@ TEST_CASE("tasks of a DAG need what they depend on, in any order of the file") {
                     "      - {name: b, template: echo, dependencies: [a]}\n"
                     "      - {name: c, template: echo, depends: a}\n" +
                     echo));
-  CHECK(outline(plan) == lines{"a:", "b: a", "c: a", "d: b c"});
+  CHECK(outline(plan) == lines{"a:", "b: a", "c: a", "d: b c COMPLETED"});
   CHECK(plan.head().failure_policy() == v1::FAILURE_POLICY_UNSPECIFIED);
 }
 
@@ -139,7 +142,7 @@ TEST_CASE("the steps of a nested template are named behind the step that uses it
       read(workflow("  - name: main\n    steps:\n    - - {name: a, template: inner}\n"
                     "    - - {name: b, template: inner}\n" +
                     inner + echo));
-  CHECK(outline(plan) == lines{"a.x:", "a.y:", "a: a.x a.y", "b.x: a", "b.y: a"});
+  CHECK(outline(plan) == lines{"a.x:", "a.y:", "a: a.x a.y COMPLETED", "b.x: a", "b.y: a"});
   CHECK(step_named(plan, "a").task().type().empty());
 }
 
@@ -258,7 +261,7 @@ TEST_CASE("a template of several steps is written out for each item") {
       "  - name: inner\n    inputs: {parameters: [{name: os}]}\n    steps:\n    - - name: x\n        template: echo\n"
       "        arguments: {parameters: [{name: x, value: '{{inputs.parameters.os}}'}]}\n" +
       echo));
-  CHECK(outline(plan) == lines{"a.0.x:", "a.1.x:", "a: a.0.x a.1.x", "b: a"});
+  CHECK(outline(plan) == lines{"a.0.x:", "a.1.x:", "a: a.0.x a.1.x COMPLETED", "b: a"});
   CHECK(argv_of(plan, "a.1.x") == json{"echo", "mac"});
 }
 
@@ -334,7 +337,7 @@ TEST_CASE("an exit hook runs behind its step, however that has ended") {
                "'{{steps.a.outputs.result}}'}]}\n"
                "    - - {name: b, template: echo, onExit: echo}\n" +
                echo));
-  CHECK(outline(plan) == lines{"a:", "a.onExit: a ENDED if steps.a.state != 'skipped'", "b: a a.onExit",
+  CHECK(outline(plan) == lines{"a:", "a.onExit: a ENDED if steps.a.state != 'skipped'", "b: a a.onExit COMPLETED",
                                "b.onExit: b ENDED if steps.b.state != 'skipped'"});
   CHECK(argv_of(plan, "a.onExit") == json{"echo", "${{ steps.a.output }}"});
 }

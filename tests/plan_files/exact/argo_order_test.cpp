@@ -1,7 +1,6 @@
 // Argo's exit hooks, parallelism, locks and schedules.
 #include <catch2/catch.hpp>
 
-#include "plan_files/plan_warnings.hpp"
 #include "tests/plan_files/argo_fixture.hpp"
 
 namespace hive::test::argo {
@@ -11,7 +10,7 @@ TEST_CASE("the next Argo step waits for an exit hook") {
   const std::string main =
       GENERATE_COPY("steps: [[{name: a, " + hook + "], [{name: b, template: echo}]]",
                     "dag: {tasks: [{name: a, " + hook + ", {name: b, template: echo, depends: a}]}");
-  CHECK(outline(read(workflow("  - name: main\n    " + main + "\n" + echo))).back() == "b: a a.onExit");
+  CHECK(outline(read(workflow("  - name: main\n    " + main + "\n" + echo))).back() == "b: a a.onExit COMPLETED");
 }
 
 TEST_CASE("an Argo template's parallelism counts its own steps, and a nested template as one") {
@@ -69,14 +68,17 @@ TEST_CASE("a CronWorkflow gives a schedule its times and policies, or runs once"
   CHECK_THAT(notices.at(0), Catch::Contains("the plan runs once"));
 }
 
-TEST_CASE("a parameter in an Argo script for another interpreter is warned of") {
-  const auto warnings_for = [](const std::string& command) {
-    return plan_files::find_result_warnings(
-        read(workflow("  - {name: main, script: {command: [" + command + "], source: 'f {{workflow.parameters.p}}'}}\n",
-                      "  arguments: {parameters: [{name: p}]}\n")));
+TEST_CASE("a parameter in the code of an Argo script is warned of") {
+  const auto notices_for = [](const std::string& script) {
+    lines notices;
+    read(workflow("  - {name: main, script: {" + script + "}}\n", "  arguments: {parameters: [{name: p}]}\n"),
+         {.notices = &notices});
+    return notices;
   };
-  CHECK_THAT(warnings_for("python").at(0), Catch::Contains("python would run any code in params.p"));
-  CHECK(warnings_for("bash, -e").empty());
+  const std::string command = GENERATE("command: [python]", "command: [bash, -e]");
+  CHECK_THAT(notices_for(command + ", source: 'f {{workflow.parameters.p}}'").at(0),
+             Catch::StartsWith("w.yaml:8: ") && Catch::Contains("would run any code in them"));
+  CHECK(notices_for(command + ", source: f, env: [{name: P, value: '{{workflow.parameters.p}}'}]").empty());
 }
 
 }  // namespace hive::test::argo
