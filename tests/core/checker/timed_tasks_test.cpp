@@ -47,7 +47,6 @@ TEST_CASE("the checker finds each file's timer, however few of them it holds in 
   tables.put(table::timer, timer_key(1, timer_kind::files, 0), "p" + hash('9') + hash('2') + hash('3'));
   tables.put(table::timer, timer_key(2, timer_kind::files, 0), "e" + hash('5'));
   tables.put(table::timer, timer_key(3, timer_kind::files, 0), "p" + hash('0') + hash('9'));
-  tables.put(table::timer, timer_key(4, timer_kind::files, 0), "s");
   timed_files timers{tables, GENERATE(1U, 2U, 1'000U)};
   const auto digits_of = [&](file_timer kind) {
     std::string found;
@@ -58,7 +57,6 @@ TEST_CASE("the checker finds each file's timer, however few of them it holds in 
   };
   CHECK(digits_of(file_timer::pieces) == "0239");
   CHECK(digits_of(file_timer::tree).empty());
-  CHECK(timers.contains(file_timer::hold_sweep, {}));
   CHECK(digits_of(file_timer::cache_entry) == "5");
 }
 

@@ -51,7 +51,6 @@ TEST_CASE("an assignment carries all that the worker needs") {
   CHECK(made.message.session() == 1);
   CHECK(made.message.spec().payload() == "input");
   CHECK(made.message.run_limit_ms() == 50);
-  CHECK(made.message.run_deadline_unix_ms() == hive.now + 50);
   CHECK_FALSE(made.message.must_confirm_start());
   CHECK(hive.event_names() == names{"task.leased"});
   CHECK(hive.out.events[0].task().wait_ms() == 30);

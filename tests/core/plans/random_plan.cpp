@@ -1,6 +1,6 @@
 #include "tests/core/plans/random_plan.hpp"
 
-#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/gate_rules.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "tests/core/plans/flagged_plans.hpp"
 
@@ -211,10 +211,11 @@ void write(const planned_step& from, v1::PlanStepSpec& to) {
 void avoid_refused_triggers(v1::PlanDocument& document) {
   for (v1::PlanStepSpec& step : *document.mutable_steps()) {
     if (step.trigger() == v1::STEP_TRIGGER_FAILED && step.needs().empty()) step.clear_trigger();
-    // The warnings come in the order of the steps, and those of the earlier steps are gone.
-    const std::vector<std::string> gates = core::find_gate_warnings(document);
-    if (!gates.empty() && gates.front().starts_with("step " + step.name() + ":"))
-      step.set_trigger(v1::STEP_TRIGGER_COMPLETED);
+    // It finds the first step behind an open gate, and the earlier steps have been changed.
+    const auto gate = core::find_open_gate(
+        static_cast<std::size_t>(document.steps_size()),
+        [&](std::size_t i) -> const v1::PlanStepSpec& { return document.steps(static_cast<int>(i)); });
+    if (gate && gate->starts_with("step " + step.name() + ":")) step.set_trigger(v1::STEP_TRIGGER_COMPLETED);
   }
   for (;;) {
     const auto checked = core::validate_plan(v1::PlanDocument{document}, {});

@@ -62,6 +62,35 @@ struct label_fixture : current_plan_fixture {
     return found;
   }
   [[nodiscard]] listed_ids find(const label_pairs& labels) const { return all_pages(tables, with_labels(labels)); }
+  /// Lists without the request's labels, so without the index, and compares them here.
+  [[nodiscard]] listed_ids scan_for(v1::ListTasksRequest request) const {
+    const auto wanted = request.labels();
+    request.clear_labels();
+    listed_ids found = all_pages(tables, request);
+    std::erase_if(found, [&](std::uint64_t id) {
+      const v1::TaskSpec stored = views::read_spec(tables, id).value();
+      return std::ranges::any_of(wanted, [&](const v1::Label& label) {
+        return std::ranges::none_of(stored.labels(), [&](const v1::Label& own) {
+          return own.key() == label.key() && own.value() == label.value();
+        });
+      });
+    });
+    return found;
+  }
+  /// A copy of the tables whose index leaves no task out for any of its labels.
+  [[nodiscard]] memory_tables with_useless_index() const {
+    std::set<std::uint64_t> hashes;
+    tables.scan(table::task_label, {}, [&](std::string_view at, std::string_view) {
+      hashes.insert(read_u64(at, 0));
+      return true;
+    });
+    memory_tables copy = tables.inner;
+    tables.scan(table::task_status, {}, [&](std::string_view at, std::string_view) {
+      for (const std::uint64_t hash : hashes) copy.put(table::task_label, key{}.u64(hash).u64(read_u64(at, 0)), {});
+      return true;
+    });
+    return copy;
+  }
   /// The counts and the error groups.
   [[nodiscard]] std::string figures(const table_reader& from, v1::ListTasksRequest request) const {
     request.set_with_counts(true);
@@ -153,13 +182,12 @@ class labeled_history : public label_fixture {
 
 TEST_CASE("the label index gives the same tasks, order, counts and error groups as a scan") {
   labeled_history on{GENERATE(1U, 2U)};
-  memory_tables scanned = on.tables.inner;
-  scanned.put(table::meta, label_sweep_key, "unfinished");
+  const memory_tables scanned = on.with_useless_index();
   std::size_t found = 0;
   for (int i = 0; i < 150; ++i) {
     const v1::ListTasksRequest request = on.some_request();
     INFO(request.ShortDebugString());
-    const listed_ids expected = on.all_pages(scanned, request);
+    const listed_ids expected = on.scan_for(request);
     REQUIRE(on.all_pages(on.tables, request) == expected);
     REQUIRE(on.figures(on.tables, request) == on.figures(scanned, request));
     found += expected.size();

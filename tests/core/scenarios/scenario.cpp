@@ -201,8 +201,6 @@ const char* name_of(timer_kind kind) {
       return "sender_key_expiry";
     case timer_kind::stream_trim:
       return "stream_trim";
-    case timer_kind::label_sweep:
-      return "label_sweep";
     case timer_kind::ask_check:
       return "ask_check";
     case timer_kind::drain_sweep:

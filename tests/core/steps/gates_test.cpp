@@ -1,6 +1,6 @@
 // Approvals and other gates that must hold back the steps behind them, and a plan's result.
 #include "core/machine/commands.hpp"
-#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/gate_rules.hpp"
 #include "tests/core/plans/current_plan_fixture.hpp"
 
 using namespace hive;
@@ -39,6 +39,12 @@ step_names run_past_timeout(current_plan_fixture& on, const v1::Command& creatio
   return ran;
 }
 
+/// Empty if there is none.
+std::string open_gate_of(const v1::PlanDocument& document) {
+  const auto step_at = [&](std::size_t i) -> const v1::PlanStepSpec& { return document.steps(static_cast<int>(i)); };
+  return find_open_gate(static_cast<std::size_t>(document.steps_size()), step_at).value_or("");
+}
+
 }  // namespace
 
 TEST_CASE("an unanswered approval holds back every step behind it, whatever else they need") {
@@ -67,34 +73,32 @@ TEST_CASE("all_completed runs a step only if no need was passed over") {
   CHECK(run_past_timeout(on, on.create_command(document)) == (runs ? step_names{"a", "b", "c"} : step_names{"a"}));
 }
 
-TEST_CASE("a gate that would not hold a step back gets a warning") {
+TEST_CASE("a gate that would not hold a step back is found") {
   v1::PlanDocument document = gated_plan();
-  CHECK(find_gate_warnings(document).empty());
+  CHECK(open_gate_of(document).empty());
   v1::PlanStepSpec& gate = *document.mutable_steps(1);
   v1::PlanStepSpec& ship = *document.mutable_steps(2);
-  const auto expect_warning = [&](const std::string& part) {
-    const std::vector<std::string> warnings = find_gate_warnings(document);
-    REQUIRE(warnings.size() == 1);
-    CHECK_THAT(warnings[0], Catch::StartsWith("step ship: ") && Catch::Contains(part));
+  const auto expect_open_gate = [&](const std::string& part) {
+    CHECK_THAT(open_gate_of(document), Catch::StartsWith("step ship: ") && Catch::Contains(part));
   };
   SECTION("an approval with a condition") {
     gate.set_condition("params.careful");
-    expect_warning("the approval ask is skipped by its 'if'; set 'when: all_completed'");
+    expect_open_gate("the approval ask is skipped by its 'if'; set 'when: all_completed'");
     ship.set_trigger(v1::STEP_TRIGGER_ALL_COMPLETED);
   }
   SECTION("an approval that may fail") {
     gate.set_allow_failure(true);
     ship.set_trigger(GENERATE(v1::STEP_TRIGGER_UNSPECIFIED, v1::STEP_TRIGGER_ALL_COMPLETED));
-    expect_warning("allow_failure");
+    expect_open_gate("allow_failure");
     ship.set_condition("steps.ask.json.approved");
   }
   SECTION("a poll that may give up") {
     gate.clear_wait();
     gate.mutable_repeat()->set_on_max(v1::ON_LIMIT_SKIP);
-    expect_warning("on_max");
+    expect_open_gate("on_max");
     ship.mutable_needs()->DeleteSubrange(0, 1);  // as the only need, it holds the step back
   }
-  CHECK(find_gate_warnings(document).empty());
+  CHECK(open_gate_of(document).empty());
 }
 
 TEST_CASE("a result that cannot be evaluated fails the plan") {

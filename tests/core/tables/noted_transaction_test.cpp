@@ -15,7 +15,7 @@ TEST_CASE("a command can erase a large row and write it again", "[tables]") {
   memory_tables stored;
   stored.put(where, "row", "old");
   undo_log changes;
-  noted_transaction noted{stored, changes, nullptr, true};
+  noted_transaction noted{stored, changes, nullptr};
 
   REQUIRE(noted.erase(where, "row"));
   (noted.*write)(where, "row", "new");

@@ -110,9 +110,9 @@ TEST_CASE("the purge of a journal keeps its budget of rows in a command that has
   memory_tables stored;
   for (std::uint64_t i = 0; i < 3 * command_budget_rows; ++i) stored.put(table::journal_index, key{}.u64(1).u64(i), {});
   machine_state state;
-  state.undo.reset_rows(/*counts_bytes=*/true);
+  state.undo.reset_rows();
   state.undo.count_bytes(command_budget_rows * undo_log::bytes_per_row);
-  noted_transaction noted{stored, state.undo, nullptr, true};
+  noted_transaction noted{stored, state.undo, nullptr};
   effects out;
   context on{state, noted, out, 0, {}};
   purge_before(on, task_id{1}, key{}.u64(2), 3 * command_budget_rows);
