@@ -36,7 +36,7 @@ struct declared_fields {
 const std::vector<declared_fields>& key_declarations() {
   using enum key_role;
   static const std::vector<declared_fields> all{
-      {"TaskSpec", inside, "type payload content_type required_capabilities"},
+      {"TaskSpec", inside, "type payload content_type required_capabilities queue"},
       {"TaskSpec", by_field, "worker_selector input_files outputs cache made_for fan_out"},
       {"Label", inside, "key value"},
       {"FileInput", inside, "path external"},
@@ -73,7 +73,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"TaskAssignment", if_named, "step_name item_index item_count"},
       {"TaskAssignment", by_field, "spec inputs"},
       {"TaskAssignment", indirect, "inputs_omitted is_payload_resolved withheld_variables"},
-      {"TaskAssignment", outside, "task_id attempt attempts_left session run_deadline_unix_ms run_limit_ms grant"},
+      {"TaskAssignment", outside, "task_id attempt attempts_left session run_limit_ms grant"},
       {"TaskAssignment", outside,
        "must_confirm_start trace_parent journal journal_level step_key_prefix is_structured"},
       {"TaskAssignment", outside, "is_guarded is_version_draining failures"},

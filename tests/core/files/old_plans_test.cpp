@@ -31,18 +31,28 @@ struct old_plan_fixture : current_plan_fixture {
 
 }  // namespace
 
-TEST_CASE_METHOD(old_plan_fixture, "an old plan's command continues in its stored shell, and takes values literally") {
-  v1::Command command = create_command(document({{"first"}, {"then", {"first"}}}));
-  v1::PlannedStep& then = *command.mutable_create_plan()->mutable_steps(1);
-  then.mutable_step()->set_has_templates(true);
-  then.mutable_task()->set_type("process");
-  then.mutable_task()->set_payload(R"({"argv":["/bin/sh","-c","echo ${{ steps.first.json }}"]})");
+TEST_CASE_METHOD(old_plan_fixture,
+                 "an old plan's command runs as it is stored, and one with templates becomes strict") {
+  const std::string plain = R"({"argv":["/bin/sh","-c","false; echo $NONE"]})";
+  v1::Command command = create_command(document({{"first"}, {"plain", {"first"}}, {"filled", {"first"}}}));
+  for (v1::PlannedStep& planned : *command.mutable_create_plan()->mutable_steps()) {
+    if (planned.step().name() == "first") continue;
+    const bool has_templates = planned.step().name() == "filled";
+    planned.mutable_step()->set_has_templates(has_templates);
+    planned.mutable_task()->set_type("process");
+    planned.mutable_task()->set_payload(has_templates ? R"({"argv":["/bin/sh","-c","echo ${{ steps.first.json }}"]})"
+                                                      : plain);
+  }
   create_old(command);
   REQUIRE(lease() == step_names{"first"});
   complete("first", R"("a b; c")");
-  REQUIRE(lease() == step_names{"then"});
-  CHECK(assignments["then"].spec().payload() == R"({"argv":["/bin/sh","-c","echo 'a b; c'"]})");
-  complete("then");
+  REQUIRE(lease().size() == 2);
+  CHECK(assignments["plain"].spec().payload() == plain);
+  // The conversion holds a plan with such a step until its user accepts this change.
+  CHECK(assignments["filled"].spec().payload() ==
+        R"({"argv":["bash","--norc","-e","-o","pipefail","-O","inherit_errexit","-c","set -u; echo 'a b; c'"]})");
+  complete("plain");
+  complete("filled");
   CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
 }
 
@@ -72,9 +82,11 @@ TEST_CASE_METHOD(old_plan_fixture, "a step of an old plan that was waiting for a
   CAPTURE(is_array, does_twin_complete);
   const std::string index = is_array ? "[0]" : "";
   create(cached_work("twin", is_array));
+  tick_all();
   REQUIRE(lease() == step_names{"twin" + index});
   const std::uint64_t twin = ids.at("twin" + index);
   create(cached_work("waiter", is_array));
+  tick_all();
   REQUIRE(lease().empty());
   const std::uint64_t waiter = is_array ? status("waiter").array_id() : ids.at("waiter");
   REQUIRE(task(waiter).reason() == v1::REASON_SAME_KEY_RUNNING);

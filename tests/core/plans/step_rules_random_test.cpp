@@ -46,7 +46,7 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
 
 TEST_CASE("conditions, waits and arrays write at each level what they always did") {
   // If one differs: CONTRIBUTING.md, "Changing a rule".
-  const std::map<std::uint32_t, std::uint64_t> known{{23, 0x0}, {24, 0x0}};
+  const std::map<std::uint32_t, std::uint64_t> known{{23, 0x4bdf818a1c3f9229}, {24, 0x4bdf818a1c3f9229}};
   for (std::uint32_t level = core::rules_level_min; level <= core::rules_level_max; ++level) {
     std::uint64_t sum = 0;
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {

@@ -264,11 +264,11 @@ TEST_CASE("a matrix item that is too deep to be read back is refused, and fails 
   buggy_fixture hive;
   const std::uint64_t stored = hive.applied(matrix(63)).id();
   std::pair<std::string, std::string> items;
-  hive.tables.scan(table::array, {}, [&](std::string_view at, std::string_view row) {
-    if (row.contains("[1]")) items = {std::string{at}, std::string{row}};
+  hive.tables.scan(table::array_value, {}, [&](std::string_view at, std::string_view row) {
+    if (row.starts_with("[{")) items = {std::string{at}, std::string{row}};
     return true;
   });
-  hive.tables.put(table::array, items.first, items.second.replace(items.second.find("[1]"), 3, "[[1]]"));
+  hive.tables.put(table::array_value, items.first, items.second.replace(items.second.find("[1]"), 3, "[[1]]"));
   CHECK_THAT(hive.offer_with_bug().status().message(), Catch::Contains(to_string(task_id{stored})));
   hive.tick_with_bug();
   CHECK(hive.has_failed_internally(stored));

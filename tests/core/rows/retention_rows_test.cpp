@@ -69,7 +69,7 @@ TEST_CASE("tasks that end together share retention rows, and a tick purges no mo
   CHECK(hive.tables.size(table::task_status) == 200);
   ++hive.now;
   for (const std::uint64_t left : {130U, 60U, 0U}) {
-    hive.tick(70);
+    hive.tick(700);  // a purge that is on time counts as ten timers
     CHECK(hive.tables.size(table::task_status) == left);
     CHECK(hive.is_consistent());
   }

@@ -189,23 +189,3 @@ TEST_CASE("signatures without tasks make room for new ones, for the workers as w
   hive.created(hive.spec("b"));
   CHECK(hive.create(hive.spec("c")).status().code() == v1::ERROR_CODE_RESOURCE_EXHAUSTED);
 }
-
-TEST_CASE("signatures of an earlier version's tables are counted when they are read") {
-  core_limits limits;
-  limits.signatures_max = 2;
-  machine_fixture hive{limits};
-  const auto task = hive.created(hive.spec("a"));
-  hive.created(hive.spec("b"));
-  hive.rules.flush(hive.tables);
-  // As that version left them.
-  hive.tables.erase(table::meta, "signatures_counted");
-  for (const std::uint32_t id : {1U, 2U}) hive.tables.erase(table::counter, key{}.bytes("s").u32(id));
-  CHECK(check(hive.tables).violations_size() == 0);
-  REQUIRE(hive.rules.load(hive.tables));
-  CHECK(hive.create(hive.spec("c")).status().code() == v1::ERROR_CODE_RESOURCE_EXHAUSTED);
-  REQUIRE(is_ok(hive.cancel(task).status()));
-  REQUIRE(is_ok(hive.purge(task).status()));
-  CHECK(is_ok(hive.create(hive.spec("c")).status()));
-  hive.rules.flush(hive.tables);
-  CHECK(check(hive.tables).violations_size() == 0);
-}

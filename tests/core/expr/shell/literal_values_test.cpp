@@ -138,6 +138,27 @@ TEST_CASE("a plan refuses a value that would be more than text") {
   CHECK_FALSE(passes_submit(script));
 }
 
+TEST_CASE("submit follows a value to a shell through compound commands and line breaks") {
+  const std::string script =
+      GENERATE("(sh) <<END\np @V\nEND", "(cd / && sh) <<<@V", "{ sh; } <<END\np @V\nEND", "{ (sh) } <<<@V",
+               "{\ncd /\nsh\n} <<END\np @V\nEND", "echo @V | (cd /; sh)\np a", "echo @V | { { sh; }; }",
+               "echo @V | if true; then sh; fi", "echo @V | case a in a) sh;; esac", "(echo @V; echo exit) | sh",
+               "{ echo @V\necho exit; } | ssh host", "for n in 1; do echo @V; done | sh", "echo @V |\n  sh",
+               "c <<END |\np @V\nEND\nsh", "{ c <<END\np @V\nEND\n} | sh");
+  CAPTURE(script);
+  CHECK_FALSE(passes_submit(script));
+  CHECK(passes_submit(script, 0));
+}
+
+TEST_CASE("a value beside a compound command that runs a shell is still text") {
+  const std::string script =
+      GENERATE("(p @V; echo exit | sh)", "(sh) <<END\nexit\nEND\np @V", "(sh </dev/null)\nc <<<@V", "(sh) >@V",
+               "echo @V | while read h; do ssh \"$h\" ls; done", "{ p @V; }\necho exit | sh", "p @V\n\nsh",
+               "f() { p @V; }; echo exit | sh", "case @V in (a) p a;; esac; echo exit | sh", "echo @V | (c)");
+  CAPTURE(script);
+  CHECK(passes_submit(script));
+}
+
 TEST_CASE("a value in an array inside a command substitution arrives unchanged") {
   const std::string value = GENERATE("it's", "a\\;b", "\\'");
   const auto filled = fill_with(strict_payload(R"(y=$(l=(@V '@V' @Q); p "${l[@]}"); printf %s "$y")"), value);
