@@ -236,8 +236,8 @@ error needs_conversion(const std::string& what) {
   return {errc::failed_precondition,
           what +
               " needs the rules of an earlier release, which this one lacks. Start this node again, so that it "
-              "converts its data. It "
-              "then waits until a majority of the members runs this release, so upgrade the others now",
+              "converts its data. It then waits until a majority of the members runs this release, so upgrade the "
+              "others now",
           {}};
 }
 

@@ -285,7 +285,10 @@ void replicator_state::arm_timer() {
 void replicator_state::open_driver() {
   result<void> loaded;
   const auto look = [&] {
-    loaded = requests->machine().load();
+    // Even a swap that has failed may have left the state of an older leader in place.
+    if (drivers_opened != 0) loaded = check_converted(*context->store);
+    if (!loaded && loaded.failure().code == errc::failed_precondition) self->quit(make_error(loaded.failure()));
+    if (loaded) loaded = requests->machine().load();
     if (loaded) loaded = look_at_store();
   };
   if (auto read = caught(look); !read) loaded = read;

@@ -218,10 +218,7 @@ void replicator_state::discard_snapshot() {
 
 void replicator_state::swap_snapshot(const replication::snapshot_swap& swap) {
   auto installed = install_copy(*context->store, stage->folder(), swap, context->config);
-  if (installed) {
-    installed = check_converted(*context->store);
-    if (!installed) self->quit(make_error(installed.failure()));
-  }
+  if (installed) installed = check_converted(*context->store);
   if (installed) installed = requests->machine().load();
   if (installed) installed = look_at_store();
   stage->discard();

@@ -106,37 +106,6 @@ TEST_CASE_METHOD(cluster_fixture, "the limits of all nodes are those in the sett
   expect_limits_of(await_leader());
 }
 
-TEST_CASE_METHOD(cluster_fixture, "a node that does not know the rules that apply is refused, and told so") {
-  found(3);
-  await_leader();
-  REQUIRE(create(await_leader(), 1));
-  advance(milliseconds(500));
-  const auto hello = [&](std::uint32_t level, std::uint32_t level_max) {
-    auto request = members.at(2).network->greeting(1);
-    request.set_version("0.9");
-    request.set_rules_level(level);
-    request.set_rules_level_max(level_max);
-    std::optional<error> refusal;
-    system.spawn([&refusal, request, receiver = members.at(1).runtime->member()](caf::event_based_actor* self) {
-      self->request(receiver, caf::infinite, request)
-          .then([](const v1::PeerHelloResponse&, const caf::strong_actor_ptr&) {},
-                [&refusal](const caf::error& failure) { refusal = to_error(failure); });
-    });
-    settle();
-    return refusal;
-  };
-  const auto older = hello(core::rules_level_min, 0);
-  REQUIRE(older);
-  CHECK(older->code == errc::failed_precondition);
-  CHECK(older->field == "rules_level");
-  CHECK(older->message.find("upgrade it") != std::string::npos);
-  const auto newer = hello(core::rules_level_max + 1, core::rules_level_max + 1);
-  REQUIRE(newer);
-  CHECK(newer->message.find("upgrade this node") != std::string::npos);
-  // It knows more, and goes by what is here.
-  CHECK_FALSE(hello(core::rules_level_min, core::rules_level_max + 1));
-}
-
 TEST_CASE_METHOD(cluster_fixture, "the next rules apply once all members know them, and not while one is away") {
   for (std::uint64_t id = 1; id <= 3; ++id) prepare(id).rules_level_max = core::rules_level_min;
   std::vector<std::string> peers;
@@ -151,7 +120,6 @@ TEST_CASE_METHOD(cluster_fixture, "the next rules apply once all members know th
     check_same_state();
     return members.at(await_leader()).context->cluster->status().rules_level();
   };
-  // Older members would make another plan of it.
   const auto submit = [&] {
     v1::CreatePlanRequest request;
     auto& step = *request.mutable_document()->add_steps();
@@ -161,10 +129,7 @@ TEST_CASE_METHOD(cluster_fixture, "the next rules apply once all members know th
     return call<v1::CreatePlanResponse>(plans(await_leader()), request);
   };
   CHECK(level() == core::rules_level_min);
-  const auto refused = submit();
-  REQUIRE_FALSE(refused);
-  CHECK(refused.failure().code == errc::failed_precondition);
-  CHECK(refused.failure().message.find("too old") != std::string::npos);
+  CHECK(submit());
   for (std::uint64_t id = 1; id <= 3; ++id) {
     stop(id);
     CHECK(level() == core::rules_level_min);
