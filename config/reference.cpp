@@ -112,6 +112,8 @@ std::string print_node_config(const node_config& config) {
       text += (section.empty() ? "[" : "\n[") + entry.section + "]\n";
       section = entry.section;
     }
+    // Setting it, even to its default, would take the 10 attempts from tasks that are not commands.
+    if (full_name(entry) == "tasks.retry_attempts" && !config.tasks.are_attempts_chosen) text += "# ";
     text += entry.name + " = " + toml_value(entry) + "\n";
   }
   return text;

@@ -171,7 +171,6 @@ TEST_CASE("a mistyped variable is reported and variables of others are left alon
     const scoped_variable of_clients("HIVE_CLIENT_PREFER", "any");
     const scoped_variable of_nodes("HIVE_TASKS_RETENTION_MS", "1000");
     const scoped_variable short_name("HIVE_ENDPOINT", "127.0.0.1:1");
-    const scoped_variable former("HIVE_TLS_IDLE_MS", "5000");
     CHECK(unknown_variables().empty());
   }
   const scoped_variable mistyped("HIVE_NODE_DATADIR", "x");
@@ -192,26 +191,36 @@ TEST_CASE("a variable of a section that has no such setting is reported, and sto
   CHECK(message_of("HIVE_ENDPOINTS") == "HIVE_ENDPOINTS; did you mean HIVE_ENDPOINT?");
 }
 
-TEST_CASE("the connection limits are still read under [tls], where release 0.1.0 had them") {
+TEST_CASE("a connection limit under [tls] is refused with its new name, wherever it is set") {
+  const auto [name, variable_name] = GENERATE(table<std::string, std::string>(
+      {{"connections_max", "CONNECTIONS_MAX"}, {"handshake_ms", "HANDSHAKE_MS"}, {"idle_ms", "IDLE_MS"}}));
+  const auto refusal_of = [](const result<node_config>& loaded) {
+    REQUIRE_FALSE(loaded);
+    CHECK(loaded.failure().code == errc::invalid_argument);
+    return loaded.failure().message;
+  };
   const temporary_folder folder;
-  const auto file = folder.write("hive.toml", "[tls]\nconnections_max = 7\nhandshake_ms = 700\nidle_ms = 7000\n");
-  const auto former = load_node_config(file, {});
-  REQUIRE(former);
-  CHECK(former->node.connections_max == 7);
-  CHECK(former->node.handshake_ms == 700);
-  CHECK(former->node.idle_ms == 7'000);
-  CHECK(former->tls.connections_max == 7);
+  const std::string advice = "tls." + name + " is now called node." + name;
+  CHECK_THAT(refusal_of(load_node_config(folder.write("former.toml", "[tls]\n" + name + " = 7000\n"), {})),
+             Catch::EndsWith("former.toml:2: " + advice));
+  CHECK_THAT(refusal_of(load_node_config("", {{"tls." + name, "7000"}})), Catch::EndsWith(advice));
+  CHECK(load_node_config(folder.write("new.toml", "[node]\n" + name + " = 7000\n"), {}));
 
-  const auto both = load_node_config(folder.write("both.toml", "[tls]\nidle_ms = 7000\n[node]\nidle_ms = 8000\n"), {});
-  REQUIRE(both);
-  CHECK(both->node.idle_ms == 8'000);
+  const scoped_variable variable("HIVE_TLS_" + variable_name, "7000");
+  CHECK(refusal_of(load_node_config("", {})) ==
+        "HIVE_TLS_" + variable_name + ": this variable is now called HIVE_NODE_" + variable_name);
+  CHECK(load_client_config("", {}));
+}
 
-  const scoped_variable variable("HIVE_TLS_CONNECTIONS_MAX", "9");
-  const auto overridden = load_node_config(file, {{"tls.handshake_ms", "900"}});
-  REQUIRE(overridden);
-  CHECK(overridden->node.connections_max == 9);
-  CHECK(overridden->node.handshake_ms == 900);
-  CHECK_FALSE(load_node_config(file, {{"tls.handshake_ms", "1"}}));
+TEST_CASE("a printed configuration sets tasks.retry_attempts only if its source did") {
+  const temporary_folder folder;
+  const auto printed_and_loaded = [&](const std::vector<setting_override>& overrides) {
+    return load_node_config(folder.write("printed.toml", print_node_config(load_node_config("", overrides).value())),
+                            {})
+        .value();
+  };
+  CHECK_FALSE(printed_and_loaded({}).tasks.are_attempts_chosen);
+  CHECK(printed_and_loaded({{"tasks.retry_attempts", "3"}}).tasks.are_attempts_chosen);
 }
 
 TEST_CASE("history is purged for room by default, but not once storage.keep_bytes_max is set to 0") {
