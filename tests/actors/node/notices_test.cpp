@@ -98,6 +98,14 @@ TEST_CASE_METHOD(notices_fixture, "a mostly empty file gets a notice whose comma
   CHECK(shown() == lines{"room: hivectl storage compact --data-dir '/my data'"});
 }
 
+TEST_CASE_METHOD(notices_fixture, "what a conversion has to say is shown for a day") {
+  facts.conversion = {today - one_day, "The upgrade has applied the last 2 commands."};
+  CHECK(shown() == lines{"upgrade: hivectl task list"});
+  CHECK(first_text() == facts.conversion.text);
+  --facts.conversion.time_unix_ms;
+  CHECK(shown().empty());
+}
+
 TEST_CASE_METHOD(notices_fixture, "a backup ends the notices about a missing backup and an ended copy") {
   status.mutable_history()->set_events_since_unix_ms(today - 3 * one_day);
   CHECK(first_text() == "This node knows of no backup.");

@@ -40,6 +40,31 @@ TEST_CASE_METHOD(node_fixture, "a task goes to a free worker in the commit that 
   check_tables();
 }
 
+TEST_CASE_METHOD(node_fixture, "a worker that would run workflows as releases 1.2.0 and 1.3.0 did is refused") {
+  const auto [level, has_workflows, is_accepted] = GENERATE(table<unsigned, bool, bool>({
+      {0, false, true},
+      {21, false, true},
+      {21, true, false},
+      {22, false, false},
+      {22, true, false},
+      {23, true, true},
+  }));
+  CAPTURE(level, has_workflows);
+  start();
+  v1::RegisterWorkerRequest request;
+  request.mutable_spec()->set_name("w");
+  request.mutable_spec()->set_slots(1);
+  request.mutable_spec()->set_journal_level(level);
+  if (has_workflows) request.mutable_spec()->add_workflows()->set_type("order");
+  const auto registered = ask<v1::RegisterWorkerResponse>(registry(), request);
+  REQUIRE(registered.has_value() == is_accepted);
+  if (is_accepted) return;
+  CHECK(registered.failure().code == errc::invalid_argument);
+  CHECK(registered.failure().field == "spec.journal_level");
+  CHECK_THAT(registered.failure().message, Catch::Contains("upgrade this worker"));
+  CHECK(store.tables().size(core::table::worker) == 0);
+}
+
 TEST_CASE_METHOD(node_fixture, "a completion and the next lease share a commit, and credit is never exceeded") {
   start();
   const auto worker = connect_worker("w", 2);

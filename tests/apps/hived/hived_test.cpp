@@ -190,6 +190,22 @@ TEST_CASE("hived tells the service manager, by path and by abstract name") {
   }
 }
 
+TEST_CASE("a task gets 10 attempts and a command 3, unless tasks.retry_attempts is set") {
+  const auto [setting, of_task, of_command] =
+      GENERATE(table<std::string, unsigned, unsigned>({{"", 10, 3}, {"3", 3, 3}, {"5", 5, 5}}));
+  running_node node{setting.empty() ? std::vector<std::string>{} : std::vector{"HIVE_TASKS_RETRY_ATTEMPTS=" + setting}};
+  connection client(node.port);
+  v1::CreateTasksRequest request = noop_tasks(2);
+  request.mutable_specs(1)->set_type("process");
+  request.mutable_specs(1)->set_payload(R"({"argv": ["true"]})");
+  const auto created = client.ask<v1::CreateTasksResponse>(client.directory.task_manager, request);
+  v1::GetTasksRequest get;
+  for (const auto& item : created.items()) get.add_task_ids(item.task_id());
+  const auto found = client.ask<v1::GetTasksResponse>(client.directory.task_manager, get);
+  CHECK(found.items(0).task().spec().retry().max_attempts() == of_task);
+  CHECK(found.items(1).task().spec().retry().max_attempts() == of_command);
+}
+
 TEST_CASE("hived refuses what it cannot serve, with the exit code of the error") {
   struct wrong {
     std::vector<std::string> arguments;
