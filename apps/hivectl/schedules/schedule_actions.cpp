@@ -306,7 +306,7 @@ int set_schedule(session& context, const set_schedule_options& options) {
         {errc::failed_precondition,
          "the schedule's plan was stored before release 2.0, and an update could change what its shell code does",
          {}},
-        "check the plan's file, and apply it again, or add --plan FILE");
+        "check the plan's file, and add --plan FILE");
   }
   if (const auto sent = options.is_dry_run ? result<void>{} : files.upload(*connection); !sent)
     return fail(context, sent.failure());
