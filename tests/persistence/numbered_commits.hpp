@@ -17,7 +17,6 @@ class numbered_commits {
   static void put(write_transaction& writer, std::uint64_t number) {
     writer.append(core::table::event, core::key{}.u64(number), value_of(number));
     writer.put(core::table::meta, "last", core::key{}.u64(number));
-    if (number == first_with_checksums) use_checksums(writer);
     if (number > kept) writer.erase(core::table::task_spec, core::key{}.u64(number - kept));
     writer.put(core::table::task_spec, core::key{}.u64(number), "spec");
   }
@@ -39,7 +38,6 @@ class numbered_commits {
 
  private:
   static constexpr std::uint64_t kept = 5;
-  static constexpr std::uint64_t first_with_checksums = 10;
 
   static std::string value_of(std::uint64_t number) {
     return std::string(number % 9 == 0 ? 150'000 : number * 2'039 % 5'000, static_cast<char>('a' + number % 26));

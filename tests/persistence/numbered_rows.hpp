@@ -10,7 +10,7 @@
 
 namespace hive::persistence::testing {
 
-/// A store with checksums, and rows whose keys and values can each be found in its file.
+/// A store with rows whose keys and values can each be found in its file.
 struct numbered_rows {
   static constexpr core::table where = core::table::task_payload;
 
@@ -26,9 +26,6 @@ struct numbered_rows {
       : options(options_for(folder.path() / "data", map_bytes)) {
     options.writes_through = false;
     reopen();
-    const auto writer = tables->write();
-    use_checksums(*writer);
-    REQUIRE(writer->commit());
   }
 
   void reopen() {

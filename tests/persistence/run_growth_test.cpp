@@ -4,7 +4,6 @@
 #include <deque>
 #include <random>
 
-#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 #include "persistence/lmdb/lmdb_file.hpp"
 #include "persistence/lmdb/run_upkeep.hpp"
@@ -37,12 +36,7 @@ class aging_keys {
   static constexpr std::size_t row_bytes = 160;
 
   aging_keys()
-      : file_(lmdb_file::open(testing::options_for(folder_.path(), 512ULL << 20U)).value()), upkeep_(context()) {
-    lmdb_write_transaction transaction{context()};
-    transaction.put(core::table::meta, "rules_level",
-                    core::key{}.u64(core::first_level_of(core::feature::sorted_runs)));
-    REQUIRE(transaction.commit());
-  }
+      : file_(lmdb_file::open(testing::options_for(folder_.path(), 512ULL << 20U)).value()), upkeep_(context()) {}
 
   void checkpoint(std::size_t added, std::size_t purged) {
     memtable changes;

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "core/tables/features.hpp"
+#include "core/tables/keys.hpp"
 #include "persistence/store.hpp"
 
 namespace hive::persistence::testing {
@@ -14,10 +14,6 @@ inline store_options options_for(const std::filesystem::path& folder, std::uint6
   options.folder = folder;
   options.map_bytes_max = map_bytes;
   return options;
-}
-
-inline void use_checksums(core::table_transaction& tables) {
-  tables.put(core::table::meta, "rules_level", core::key{}.u64(first_level_of(core::feature::row_checksums)));
 }
 
 /// Reads the whole copy into a new data folder.

@@ -6,12 +6,14 @@
 #include <catch2/catch.hpp>
 #include <chrono>
 #include <random>
+#include <set>
 #include <thread>
 
 #include "core/tables/bounded_visitor.hpp"
-#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
+#include "persistence/lmdb/lmdb_file.hpp"
+#include "persistence/lmdb/run_writer.hpp"
 #include "persistence/recent/overlay.hpp"
 #include "persistence/store.hpp"
 #include "tests/lengths/sized.hpp"
@@ -21,20 +23,17 @@
 namespace hive::persistence {
 namespace {
 
-constexpr std::uint32_t level_with_runs = core::first_level_of(core::feature::sorted_runs);
-
 /// A store whose table of keys has about a thousand pages, and a model of it.
 class scattered_store {
  public:
   static constexpr core::table where = core::table::idempotency;
   static constexpr unsigned key_count = 40'000;
 
-  explicit scattered_store(std::uint32_t level, unsigned seed = 1, std::uint64_t map_bytes = 2ULL << 30U)
+  explicit scattered_store(unsigned seed = 1, std::uint64_t map_bytes = 2ULL << 30U)
       : random_(seed), options_(testing::options_for(folder.path() / "data", map_bytes)) {
     options_.checkpoint_interval = std::chrono::hours{1};
     reopen();
     const auto writer = opened->write();
-    writer->put(core::table::meta, "rules_level", core::key{}.u64(level));
     for (unsigned i = 0; i < key_count; i += 4) put(*writer, key_of(i), 250);
     REQUIRE(writer->commit());
     REQUIRE(opened->checkpoint());
@@ -127,16 +126,36 @@ class scattered_store {
       std::this_thread::sleep_for(std::chrono::milliseconds{5});  // sleep-allowed: polls until a deadline
     }
   }
-  /// Closes the store.
-  std::uint32_t format() {
+  /// Closes the store. Whether the table has ever had a sorted run.
+  bool has_had_runs() {
     opened.reset();
     auto env = lmdb::env::create();
     env.set_max_dbs(1);
     env.open(options_.folder.c_str(), 0, 0600);
     auto transaction = lmdb::txn::begin(env);
-    lmdb::val value;
-    REQUIRE(lmdb::dbi::open(transaction, "hive").get(transaction, lmdb::val{"format_version"}, value));
-    return core::read_u32({value.data(), value.size()}, 0);
+    return lmdb::dbi::open(transaction, "sorted_run.checked").size(transaction) != 0;
+  }
+  /// Starts again from a file as release 1.2.0 wrote it: its rows and its sorted run have no checksums.
+  void start_without_checksums() {
+    opened.reset();
+    std::filesystem::remove_all(options_.folder);
+    std::filesystem::create_directory(options_.folder);
+    {
+      const auto file = lmdb_file::open(options_).value();
+      lmdb_write_transaction older{file->context()};
+      REQUIRE(older.layout() == row_layout::plain);
+      for (const auto& [name, value] : scanned(model, {}, true, SIZE_MAX)) older.put(where, name, value);
+      std::set<std::string> names;
+      for (unsigned i = 1; i < key_count; i += 20) names.insert(key_of(i));
+      std::vector<run_row> run;
+      for (const std::string& name : names) {
+        run.push_back({name, "old"});
+        model.put(where, name, "old");
+      }
+      run_writer{file->context(), older, where}.add(run);
+      REQUIRE(older.commit());
+    }
+    reopen();
   }
 
   test::temporary_folder folder;
@@ -157,7 +176,7 @@ class scattered_store {
 }  // namespace
 
 TEST_CASE("a table with sorted runs behaves as an ordered map, over merges, snapshots, restarts and copies") {
-  scattered_store on{level_with_runs, GENERATE(range(1U, hive::test::sized(2U, 3U)))};
+  scattered_store on{GENERATE(range(1U, hive::test::sized(2U, 3U)))};
   for (int round = 0; round < 70; ++round) {
     CAPTURE(round);
     auto snapshot = on.opened->read();
@@ -173,21 +192,32 @@ TEST_CASE("a table with sorted runs behaves as an ordered map, over merges, snap
   }
   REQUIRE(persistence::testing::copy_to(*on.opened, on.folder.path() / "copy"));
   on.expect_all(*store::open(testing::options_for(on.folder.path() / "copy")).value()->read());
-  CHECK(on.format() == 3);
+  CHECK(on.has_had_runs());
 }
 
-TEST_CASE("scattered keys rewrite few pages from rules level 21, and keep the older format before it") {
-  const bool has_runs = GENERATE(false, true);
-  scattered_store on{has_runs ? level_with_runs : level_with_runs - 1};
+TEST_CASE("scattered keys rewrite few pages") {
+  scattered_store on;
   REQUIRE(on.change(2'000, 0));
   REQUIRE(on.opened->checkpoint());
-  const std::uint64_t replaced_pages = on.opened->figures().free_pages;
-  CHECK((has_runs ? replaced_pages < 30 : replaced_pages > 600));
-  CHECK(on.format() == (has_runs ? 3 : 2));
+  CHECK(on.opened->figures().free_pages < 30);
+  CHECK(on.has_had_runs());
+}
+
+TEST_CASE("a sorted run without checksums is read, and merged with newer ones") {
+  scattered_store on;
+  on.start_without_checksums();
+  on.expect_all(*on.opened->read());
+  for (int round = 0; round < 8; ++round) {
+    REQUIRE(on.change(1'500, 30));
+    REQUIRE(on.opened->checkpoint());
+    on.expect_samples(*on.opened->read(), on.model);
+  }
+  on.reopen();
+  on.expect_all(*on.opened->read());
 }
 
 TEST_CASE("a large value that is written through stays one transaction when keys leave the sorted runs") {
-  scattered_store on{level_with_runs};
+  scattered_store on;
   const auto commit = [&on](const auto& change) {
     const auto writer = on.opened->write();
     change(*writer);
@@ -212,7 +242,7 @@ TEST_CASE("a large value that is written through stays one transaction when keys
 }
 
 TEST_CASE("ascending keys, and a few scattered ones, make no sorted run") {
-  scattered_store on{level_with_runs};
+  scattered_store on;
   REQUIRE(on.change(200, 50));
   REQUIRE(on.opened->checkpoint());
   {
@@ -220,12 +250,12 @@ TEST_CASE("ascending keys, and a few scattered ones, make no sorted run") {
     for (unsigned i = 0; i < 5'000; ++i) writer->put(on.where, core::key{}.bytes("5 ").u32(i), "value");
     REQUIRE(writer->commit());
   }
-  CHECK(on.format() == 2);
+  CHECK_FALSE(on.has_had_runs());
 }
 
 TEST_CASE("an idle store gives back the room of erased keys, also after its map was full") {
   const bool fills_map = GENERATE(false, true);
-  scattered_store on{level_with_runs, 1, fills_map ? 24ULL << 20U : 256ULL << 20U};
+  scattered_store on{1, fills_map ? 24ULL << 20U : 256ULL << 20U};
   for (int round = 0; round < 15; ++round) {
     REQUIRE(on.change(1'500, 0));
     REQUIRE(on.opened->checkpoint());
@@ -243,7 +273,7 @@ TEST_CASE("an idle store gives back the room of erased keys, also after its map 
 }
 
 TEST_CASE("an idle store finishes a merge that a written-through commit began") {
-  scattered_store on{level_with_runs};
+  scattered_store on;
   const std::uint64_t used_bytes = on.opened->figures().used_bytes;
   on.erase_most();
   {
@@ -253,11 +283,11 @@ TEST_CASE("an idle store finishes a merge that a written-through commit began") 
   }
   REQUIRE(on.opened->figures().recent_bytes == 0);
   on.wait_until_used_bytes_below(used_bytes);
-  CHECK(on.format() == 3);
+  CHECK(on.has_had_runs());
 }
 
 TEST_CASE("a store that is opened briefly leaves a merge to the next one") {
-  scattered_store on{level_with_runs};
+  scattered_store on;
   const std::uint64_t used_bytes = on.opened->figures().used_bytes;
   on.erase_most();
   on.reopen(/*maintains_runs=*/false);
@@ -279,7 +309,7 @@ TEST_CASE("a bounded scan stops at the first mark of an erased row beyond its ra
   constexpr std::uint64_t wanted = 5'000;
   const bool is_ascending = GENERATE(false, true);
   const bool is_in_run = GENERATE(false, true);
-  scattered_store on{level_with_runs};
+  scattered_store on;
   const auto row_of = [](std::uint64_t hash) { return core::key{}.u64(hash).u64(1); };
   auto writer = on.opened->write();
   for (std::uint64_t hash = 0; hash < hashes; ++hash) writer->put(where, row_of(hash), std::string(1'000, 'v'));
@@ -318,7 +348,7 @@ TEST_CASE("a bounded scan stops at the first mark of an erased row beyond its ra
 }
 
 TEST_CASE("scattered changes that only the redo log has come back above the sorted runs") {
-  scattered_store on{level_with_runs};
+  scattered_store on;
   for (int round = 0; round < 8; ++round) {
     REQUIRE(on.change(1'500, 30));
     REQUIRE(on.opened->checkpoint());

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "core/tables/keys.hpp"
+#include "persistence/lmdb/lmdb_file.hpp"
 #include "persistence/store.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/skip.hpp"
@@ -75,15 +76,29 @@ void erase_all(store& target, std::uint64_t first, std::uint64_t count) {
   }
 }
 
+void add_entry(core::table_transaction& tables, std::uint64_t i) {
+  tables.append(table::event, key{}.u64(i), std::string(i % 7 == 0 ? 9000 : 300, 'd'));
+  tables.put(table::task_status, key{}.u64(i * 7919 % 1000), "status");
+}
+
 std::filesystem::path make_store(const std::filesystem::path& folder, std::uint64_t entries) {
   auto opened = store::open(options_for(folder));
   REQUIRE(opened);
   for (std::uint64_t i = 0; i < entries; ++i) {
     const auto writer = (*opened)->write();
-    writer->append(table::event, key{}.u64(i), std::string(i % 7 == 0 ? 9000 : 300, 'd'));
-    writer->put(table::task_status, key{}.u64(i * 7919 % 1000), "status");
+    add_entry(*writer, i);
     REQUIRE(writer->commit());
   }
+  return folder / "data.mdb";
+}
+
+/// The same rows, as releases up to 1.2.0 wrote them.
+std::filesystem::path make_store_without_checksums(const std::filesystem::path& folder, std::uint64_t entries) {
+  const auto file = lmdb_file::open(options_for(folder)).value();
+  lmdb_write_transaction older{file->context()};
+  REQUIRE(older.layout() == row_layout::plain);
+  for (std::uint64_t i = 0; i < entries; ++i) add_entry(older, i);
+  REQUIRE(older.commit());
   return folder / "data.mdb";
 }
 
@@ -429,8 +444,9 @@ TEST_CASE("random bytes in a meta page are refused as damage") {
 }
 
 TEST_CASE("random bytes in the middle of the file give an error, or values, but never end the process") {
+  const bool has_checksums = GENERATE(false, true);
   const temporary_folder folder;
-  const auto file = make_store(folder.path(), 300);
+  const auto file = has_checksums ? make_store(folder.path(), 300) : make_store_without_checksums(folder.path(), 300);
   const auto size = std::filesystem::file_size(file);
   std::filesystem::copy_file(file, folder.path() / "whole");
   std::mt19937 random{13};
@@ -444,10 +460,15 @@ TEST_CASE("random bytes in the middle of the file give an error, or values, but 
       auto opened = store::open(options_for(folder.path()));
       if (!opened) return opened.failure().code != errc::data_loss;  // 1: refused as it should be
       const auto reader = (*opened)->read();
-      for (std::size_t i = 0; i < core::table_count; ++i) {
-        reader->scan(static_cast<table>(i), "", [](std::string_view name, std::string_view value) {
-          return name.size() + value.size() < (1U << 30);
-        });
+      try {
+        for (std::size_t i = 0; i < core::table_count; ++i) {
+          reader->scan(static_cast<table>(i), "", [](std::string_view name, std::string_view value) {
+            return name.size() + value.size() < (1U << 30);
+          });
+        }
+      } catch (const core::table_error& problem) {
+        if (!has_checksums || problem.code() != errc::data_loss) throw;
+        return false;
       }
       return true;
     });

@@ -3,6 +3,7 @@
 #include <random>
 
 #include "core/tables/memory_tables.hpp"
+#include "persistence/lmdb/lmdb_file.hpp"
 #include "persistence/recent/overlay.hpp"
 #include "persistence/store.hpp"
 #include "tests/lengths/sized.hpp"
@@ -64,6 +65,14 @@ class model_run {
     CHECK(down(reader, where, "", stop_after) == down(model, where, "", stop_after));
   }
 
+  void put(lmdb_write_transaction& file, core::memory_tables& model) {
+    const table where = some_table();
+    const std::string name = some_key();
+    const std::string value = some_value();
+    file.put(where, name, value);
+    model.put(where, name, value);
+  }
+
   unsigned pick(unsigned count) { return std::uniform_int_distribution<unsigned>{0, count - 1}(random_); }
 
  private:
@@ -104,6 +113,13 @@ TEST_CASE("the store behaves as ordered maps do, over commits, aborts, snapshots
   const temporary_folder folder;
   model_run run{seed};
   core::memory_tables committed;
+  if (seed != 1) {  // rows with checksums come to lie between those of an earlier release
+    const auto file = lmdb_file::open(options_for(folder.path())).value();
+    lmdb_write_transaction older{file->context()};
+    REQUIRE(older.layout() == row_layout::plain);
+    for (int i = 0; i < 1'000; ++i) run.put(older, committed);
+    REQUIRE(older.commit());
+  }
   auto opened = store::open(options_for(folder.path()));
   REQUIRE(opened);
   for (int round = 0; round < 150; ++round) {
@@ -111,10 +127,6 @@ TEST_CASE("the store behaves as ordered maps do, over commits, aborts, snapshots
     const core::memory_tables before = committed;
     auto writer = (*opened)->write();
     core::memory_tables changed = committed;
-    if (round >= 60 && seed != 1) {  // from here on, rows with checksums lie between the older ones
-      testing::use_checksums(*writer);
-      testing::use_checksums(changed);
-    }
     for (unsigned i = 0, count = run.pick(40); i < count; ++i) {
       run.change(*writer, changed);
       if (i % 8 == 0) run.look(*writer, changed);
