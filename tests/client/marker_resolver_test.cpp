@@ -165,7 +165,7 @@ TEST_CASE("a worker's handler gets a marker's value, unless the worker keeps mar
         (keeps_markers ? payload : "[7]"));
 }
 
-TEST_CASE("a C++ handler gets the omitted result of a sub-plan as null, and its log gets a warning") {
+TEST_CASE("a task of a C++ handler fails if it takes the omitted result of a sub-plan") {
   using namespace test::worker_script;
   test::fake_node node;
   worker subject{options_for(node)};
@@ -175,10 +175,8 @@ TEST_CASE("a C++ handler gets the omitted result of a sub-plan as null, and its 
   v1::TaskAssignment assignment = marked(R"([{"hive_result_of":"a"}])");
   *assignment.add_inputs() = step_result("a", "null", "application/vnd.hive.omitted+json");
   node.assign(assignment);
-  REQUIRE(wait_report(node, 1, v1::TaskReport::kLog));
-  REQUIRE(wait_report(node, 1, v1::TaskReport::kCompleted));
+  REQUIRE(wait_report(node, 1, v1::TaskReport::kFailed));
   const std::lock_guard lock(node.script().mutex);
-  CHECK(find_report(node.script(), 1, v1::TaskReport::kCompleted)->completed().result() == "[null]");
-  CHECK_THAT(find_report(node.script(), 1, v1::TaskReport::kLog)->log().data(),
-             Catch::StartsWith("hive: the result of the step 'a' is missing"));
+  CHECK_THAT(find_report(node.script(), 1, v1::TaskReport::kFailed)->failed().message(),
+             Catch::StartsWith("the result of the step 'a' is missing"));
 }

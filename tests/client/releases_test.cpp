@@ -9,6 +9,7 @@
 #include "client/calls/newer_fields.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
+#include "hive/v1/command.pb.h"
 #include "tests/client/fake_node.hpp"
 #include "tests/config/scoped_variable.hpp"
 
@@ -69,14 +70,17 @@ TEST_CASE("an unknown request is recognized by its field, whatever the node's wo
   CHECK(checked.failure().message == "the node is older than this program: reworded");
 }
 
-TEST_CASE("a node gets no bulk change with a filter that it would ignore") {
-  hive::v1::StartBulkChangeRequest bulk;
-  bulk.mutable_change()->mutable_filter()->set_type("mail");
-  CHECK(hive::check_known_at_level(bulk, 21));
-  bulk.mutable_change()->mutable_filter()->set_error_contains("refused");
-  const auto checked = hive::check_known_at_level(bulk, 21);
+// No request has a field that release 1.4.0 lacks, so a stored record stands in for one.
+TEST_CASE("a node gets no message with a field that it would ignore") {
+  hive::v1::StoredDefinition message;
+  message.set_source("steps: []");
+  CHECK(hive::check_known_at_level(message, 23));
+  message.set_refusal("no");
+  CHECK(hive::check_known_at_level(message, 24));
+  const auto checked = hive::check_known_at_level(message, 23);
   REQUIRE_FALSE(checked);
-  CHECK(checked.failure().field == "error_contains");
+  CHECK(checked.failure().code == hive::errc::failed_precondition);
+  CHECK(checked.failure().field == "refusal");
 }
 
 TEST_CASE("a node's hello tells the rules level of its release") {

@@ -117,12 +117,7 @@ TEST_CASE("the leader hears of hung handlers and of a blocked worker") {
   });
   v1::HeartbeatRequest heard;
   REQUIRE(node.script().wait_for([&] { return (heard = node.script().last_heartbeat).number() != 0; }));
-  bool lists_ended = false;
-  on_worker_thread([&] {
-    lists_ended = worker->list_ended().has_value();
-    worker->end();
-  });
+  on_worker_thread([&] { worker->end(); });
   CHECK(heard.hung_size() == 1);
   CHECK(heard.is_blocked());
-  CHECK(lists_ended);
 }

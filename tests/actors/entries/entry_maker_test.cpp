@@ -59,7 +59,7 @@ struct entry_fixture : test::node_fixture {
     request->commands = std::move(commands);
     std::vector<pending_write> batch;
     batch.push_back({std::move(request), {}});
-    REQUIRE(maker->make(batch, std::nullopt, known_rules, tables));
+    REQUIRE(maker->make(batch, std::nullopt, core::rules_level_max, tables));
   }
   /// A cycle that makes an entry for a majority.
   void propose(std::vector<v1::Command> commands) {
@@ -152,7 +152,6 @@ struct entry_fixture : test::node_fixture {
   const commitment commits;
   const worker_id worker{make_id(1, 1)};  // the first one
   test::temporary_folder folder;
-  std::uint32_t known_rules = core::rules_level_max;
   std::uint64_t incarnation = 0;
   std::int64_t now_ms = 1'000'000;
   caf::actor session;
@@ -166,33 +165,6 @@ struct entry_fixture : test::node_fixture {
 };
 
 }  // namespace
-
-TEST_CASE_METHOD(entry_fixture, "a leader at rules level 20 lets no tick delete a file") {
-  known_rules = core::level_20;
-  context->config.files.hold_ms = 1'000;
-  // One entry has no room for all of these listings.
-  for (const char letter : {'a', 'b', 'c'}) {
-    v1::Command upload;
-    for (int i = 0; i < 500; ++i)
-      upload.mutable_change_files()->mutable_add_tree()->add_entries()->set_path(std::string(250, letter) +
-                                                                                 std::to_string(i));
-    write(upload);
-  }
-  const auto pass_hold = [&] {
-    now_ms += context->config.files.hold_ms;
-    v1::Command tick;
-    tick.mutable_tick()->set_limit(1'000);
-    for (int i = 0; i < 3; ++i) write(tick);
-    const std::int64_t due = leader.rules().next_due_unix_ms(store.tables());
-    CHECK((due < 0 || due > now_ms));
-  };
-  pass_hold();
-  pass_hold();
-  CHECK(store.tables().size(core::table::file_tree) == 3);
-  known_rules = core::level_21;
-  pass_hold();
-  CHECK(store.tables().size(core::table::file_tree) == 0);
-}
 
 TEST_CASE_METHOD(entry_fixture, "an entry sees those in flight before it, and the tables see none of them") {
   write(register_command("w", 1));
@@ -239,7 +211,7 @@ TEST_CASE_METHOD(entry_fixture,
     one.request = std::make_shared<ledger_request>();
     one.request->commands = {command};
   }
-  REQUIRE(maker->make(batch, std::nullopt, known_rules, *store.write()));
+  REQUIRE(maker->make(batch, std::nullopt, core::rules_level_max, *store.write()));
   flight.push_back(maker->take_payload());
   CHECK(commit().writes.size() == expected);
   CHECK(store.tables().size(core::table::task_status) == expected);
@@ -260,7 +232,8 @@ TEST_CASE_METHOD(entry_fixture, "a call of a definition waits for room, and hold
     command.mutable_report()->mutable_completed();
   }
   batch[0].request->commands[0].mutable_report()->mutable_record()->mutable_call()->set_definition("large");
-  REQUIRE(maker->make(batch, error{errc::resource_exhausted, "full", "storage"}, known_rules, *store.write()));
+  REQUIRE(
+      maker->make(batch, error{errc::resource_exhausted, "full", "storage"}, core::rules_level_max, *store.write()));
   flight.push_back(maker->take_payload());
   const std::vector<v1::Outcome> outcomes = commit().writes.at(0).outcomes;
   CHECK(outcomes.at(0).status().code() == v1::ERROR_CODE_RESOURCE_EXHAUSTED);
@@ -300,20 +273,12 @@ TEST_CASE_METHOD(entry_fixture, "a command whose rule throws on the leader is no
   CHECK(follower_store.tables().size(core::table::task_status) == 2);
 }
 
-TEST_CASE_METHOD(entry_fixture,
-                 "a rule that throws on a follower only stops that one, if the leader has given a verdict") {
+TEST_CASE_METHOD(entry_fixture, "a rule that throws only on a follower stops that one") {
   v1::CommandBatch batch;
   batch.add_commands()->mutable_raise_rules()->set_level(core::rules_level_max);  // poison needs unique keys
   *batch.add_commands() = create_command("poison");
-  SECTION("it has") {
-    batch.mutable_verdict();
-    CHECK_THROWS_WITH(follow(payload_of(batch)), Catch::Contains("entry 1 of the log succeeded on the leader"));
-  }
-  SECTION("it was of a version that gave none") {
-    *batch.add_commands() = create_command();
-    follow(payload_of(batch));
-    CHECK(follower_store.tables().size(core::table::task_status) == 1);
-  }
+  batch.mutable_verdict();
+  CHECK_THROWS_WITH(follow(payload_of(batch)), Catch::Contains("entry 1 of the log succeeded on the leader"));
 }
 
 TEST_CASE_METHOD(entry_fixture,
@@ -376,19 +341,6 @@ TEST_CASE_METHOD(entry_fixture, "a limit with room for one task causes one offer
   set.mutable_set_limit()->mutable_limit()->set_max_running(0);
   write(set);
   CHECK(leases() == 80);
-}
-
-TEST_CASE_METHOD(entry_fixture, "offers beyond that size, of a leader that did not execute first, are left out") {
-  v1::CommandBatch batch;
-  for (auto& command : prepare_large_tasks()) *batch.add_commands() = std::move(command);
-  for (std::uint64_t i = 1; i <= 10; ++i) {
-    v1::OfferSlots& offer = *batch.add_commands()->mutable_offer_slots();
-    offer.set_worker_id(make_id(1, i));
-    offer.set_session(1);
-    offer.set_slots(4);
-  }
-  follow(payload_of(batch));
-  CHECK(follower_store.tables().size(core::table::lease) == core::entry_assignment_bytes_max >> 20);
 }
 
 TEST_CASE("a follower has the tables of its leader, and free slots are those that they leave, through random lives") {

@@ -28,13 +28,13 @@ bool chooses(const cluster_disks& disks, std::uint64_t id, hand_over_reason reas
   return choice && choice->node_id == id && choice->reason == reason;
 }
 
-/// Members whose disks are measured with noise, and which lag now and then. Some may run release 1.3.0.
+/// Members whose disks are measured with noise, and which lag now and then. Some report nothing to the leader.
 class model_cluster {
  public:
   struct member {
     std::uint64_t purge_bytes = 0;
     std::uint64_t commit_us = 0;
-    bool is_old = false;
+    bool is_silent = false;
     bool is_down = false;
     bool is_stalled = false;
   };
@@ -42,7 +42,7 @@ class model_cluster {
   explicit model_cluster(std::uint64_t seed) : random_(seed), members_(1 + below(7)) {
     for (member& one : members_) {
       draw_disk(one);
-      one.is_old = below(6) == 0;
+      one.is_silent = below(6) == 0;
       one.is_down = &one != &members_.front() && below(8) == 0;
     }
   }
@@ -54,8 +54,8 @@ class model_cluster {
   std::optional<hand_over> step() {
     now_ms_ += 10'000;
     const cluster_disks disks = view();
-    const auto choice = members_[leader_].is_old ? choice_of_old_release(disks) : choose_leader(disks);
-    if (!members_[leader_].is_old) check_thresholds(disks);
+    const auto choice = choose_leader(disks);
+    check_thresholds(disks);
     if (!choice) return choice;
     const auto chosen = std::ranges::find(disks.followers, choice->node_id, &voter_disk::node_id);
     REQUIRE((chosen != disks.followers.end() && chosen->can_lead));
@@ -93,10 +93,11 @@ class model_cluster {
       // The threshold is 42% of a disk, and the reserve a sixteenth.
       const std::uint64_t room_bytes = purge_bytes / 42 * 100;
       const bool is_full = one.purge_bytes / 42 * 100 / 16 * 15 < state_bytes;
+      const bool is_unknown = one.is_silent && i != leader_;
       const voter_disk disk{.node_id = i,
                             .purge_bytes = purge_bytes,
-                            .commit_us = one.is_old ? 0 : with_noise(one.commit_us, 30),
-                            .is_estimate = one.is_old,
+                            .commit_us = is_unknown ? 0 : with_noise(one.commit_us, 30),
+                            .is_estimate = is_unknown,
                             .has_room = room_bytes / 8 * 7 >= disks.state_bytes,
                             .can_lead = !is_full && !one.is_stalled && below(3) != 0};
       if (i != leader_ && !one.is_down) disks.followers.push_back(disk);
@@ -106,12 +107,6 @@ class model_cluster {
       disks.is_leader_stalled = one.is_stalled;
     }
     return disks;
-  }
-
-  static std::optional<hand_over> choice_of_old_release(const cluster_disks& disks) {
-    const auto fit = std::ranges::find_if(disks.followers, &voter_disk::can_lead);
-    if (fit == disks.followers.end() || !(disks.is_leader_full || disks.is_leader_stalled)) return std::nullopt;
-    return hand_over{fit->node_id, hand_over_reason::full};
   }
 
   static void check_thresholds(const cluster_disks& disks) {

@@ -31,8 +31,8 @@ class random_life : cluster_fixture {
  public:
   random_life(std::uint64_t seed, coverage& seen) : random_(seed), seen_(seen) {
     latency = milliseconds(10 * random_.below(4));
-    // One cluster in four begins with an older release.
-    for (std::uint64_t id = 1; id <= 3 && seed % 4 == 0; ++id) members[id].rules_level_max = core::level_19;
+    // One cluster in four begins with the previous release.
+    for (std::uint64_t id = 1; id <= 3 && seed % 4 == 0; ++id) members[id].rules_level_max = core::rules_level_min;
     found(3);
     await_leader();
   }

@@ -84,25 +84,6 @@ TEST_CASE("a new cluster leaves room for two databases on its disk, unless the o
   CHECK(purge_threshold_bytes({}, figures, true) == 85 * gib);
 }
 
-TEST_CASE("older labels are indexed only below nine tenths of the size at which the node purges or refuses work") {
-  config::node_config settings;
-  persistence::storage_figures figures;
-  figures.room_bytes = 100 * gib;
-  figures.limit_bytes = 90 * gib;
-  const auto has_room_at = [&](std::uint64_t used_gib) {
-    figures.used_bytes = used_gib * gib;
-    return has_room_for_old_labels(settings, figures);
-  };
-  CHECK(has_room_at(76));
-  CHECK_FALSE(has_room_at(77));
-  settings.storage.keep_percent_max = 0;
-  CHECK(has_room_at(80));
-  CHECK_FALSE(has_room_at(81));
-  figures.limit_bytes = 20 * gib;
-  CHECK(has_room_at(17));
-  CHECK_FALSE(has_room_at(18));
-}
-
 TEST_CASE_METHOD(purge_order_fixture, "a single node purges for its disk only after five minutes of shortage") {
   using std::chrono::seconds;
   std::vector<std::uint64_t> left{finished(v1::TASK_STATE_COMPLETED), finished(v1::TASK_STATE_COMPLETED)};

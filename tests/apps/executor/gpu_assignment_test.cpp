@@ -4,7 +4,7 @@
 
 namespace hive::executor {
 
-TEST_CASE("a worker refuses a slice beside another GPU, which a node grants below rules level 21") {
+TEST_CASE("a worker refuses a slice beside another GPU") {
   const auto refuses = [](std::initializer_list<const char*> items, const char* asked, gpu_options options = {}) {
     v1::ResourceGrant grant;
     v1::ResourceShare& share = *grant.add_shares();

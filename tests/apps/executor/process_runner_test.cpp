@@ -46,8 +46,7 @@ process_payload in_folder(const std::string& cwd) {
 /// Runs a single command, whose background processes end with it.
 process_outcome run_command(const process_payload& payload, const run_options& options = {},
                             const std::vector<step_input>& inputs = {}) {
-  run_identity identity{"task-1", "2", "step one", 0};
-  identity.marks_withheld = true;
+  const run_identity identity{"task-1", "2", "step one", 0};
   auto outcome = run_process(hive::test::shared_workplace(), payload, identity, inputs, options);
   if (!outcome) FAIL(to_string(outcome.failure()));
   return *outcome;

@@ -6,6 +6,7 @@
 
 #include "apps/executor/process_runner.hpp"
 #include "core/machine/logged_entry.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "hive/v1/replication.pb.h"
 #include "persistence/store.hpp"
@@ -32,8 +33,10 @@ configuration three_members() {
   return {{{node_id{1}, "10.0.0.1:7117"}, {node_id{2}, "10.0.0.2:7117"}, {node_id{3}, "10.0.0.3:7117"}}};
 }
 
-std::string create_entry() {
+/// An entry of an old release needs a conversion.
+std::string create_entry(bool is_old = false) {
   v1::CommandBatch batch;
+  if (!is_old) batch.add_commands()->mutable_raise_rules()->set_level(core::rules_level_max);
   v1::Command& command = *batch.add_commands();
   command.set_time_unix_ms(1'000);
   command.mutable_create_task()->mutable_spec()->set_type("work");
@@ -41,12 +44,12 @@ std::string create_entry() {
 }
 
 /// The data of a member with an entry in its log that was never committed here.
-void make_member(const std::filesystem::path& folder) {
+void make_member(const std::filesystem::path& folder, bool is_old = false) {
   const auto store = open_store(folder);
   const auto transaction = store->write();
   table_log_store log{*transaction};
   REQUIRE(found_cluster(log, three_members()));
-  log.append(3, std::make_shared<const log_entry>(log_entry{1, entry_type::command, create_entry()}));
+  log.append(3, std::make_shared<const log_entry>(log_entry{1, entry_type::command, create_entry(is_old)}));
   REQUIRE(transaction->commit());
 }
 
@@ -114,7 +117,7 @@ TEST_CASE("recovery makes the node the only voter and keeps its log") {
 
 TEST_CASE("recovery gives a task in the log its original id, and skips ids only after it") {
   const test::temporary_folder folder;
-  make_member(folder.path());
+  make_member(folder.path(), /*is_old=*/GENERATE(false, true));
   for (int times = 0; times < 2; ++times) REQUIRE(hivectl::recover_cluster(folder.path(), 2, "10.0.0.2:7117"));
   const auto store = open_store(folder.path());
   const auto tables = store->read();

@@ -4,7 +4,6 @@
 #include "apps/hivectl/session.hpp"
 #include "apps/hivectl/tasks/task_actions.hpp"
 #include "tests/apps/shared_workplace.hpp"
-#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 
@@ -86,6 +85,7 @@ TEST_CASE("wrong command lines are refused before anything is sent, each with it
       {{"events", "tail", "--task", "x"}, invalid_argument, "--task"},
       {{"--endpoint", "nowhere", "status"}, invalid_argument, "endpoint"},
       {{"task", "create", "--title", "\xFF\xFE", "--", "echo"}, 2, "argument 4 is not UTF-8 text"},
+      {{"task", "create", "--type", "t", "--key", ""}, 2, "must not be empty"},
       {{"worker", "get", "a\xC3"}, 2, "argument 3 is not UTF-8 text"},
   };
   for (const command_line& line : lines) {
@@ -196,7 +196,7 @@ TEST_CASE("help of what talks to no node offers no endpoint, and version has a f
 TEST_CASE("a graph of a plan file needs no node") {
   executor::process_payload payload;
   payload.argv = {std::string{HIVE_PROGRAM_FOLDER} + "/hivectl", "plan", "graph", "-o", "mermaid", "-"};
-  payload.stdin_text = hive::test::with_edition("steps:\n- {name: a, run: x}\n- {name: b, run: x, needs: a}\n");
+  payload.stdin_text = "steps:\n- {name: a, run: x}\n- {name: b, run: x, needs: a}\n";
   const auto outcome = executor::run_process(test::shared_workplace(), payload, {}, {}, {});
   REQUIRE(outcome.has_value());
   CHECK(outcome->stdout_text == "flowchart LR\n  s0[\"a\"]\n  s1[\"b\"]\n  s0 --> s1\n");

@@ -304,8 +304,6 @@ TEST_CASE("a program finds out what else listens at a port") {
   CHECK(http.message.find("node.metrics_listen") != std::string::npos);
   CHECK(told("\x15\x03\x01").message.find("client.tls_certificate") != std::string::npos);
   CHECK(told("SSH-2.0-Open\x1bSSH\r\n").message.find("\"SSH-2.0-Open?SSH\"") != std::string::npos);
-  const std::string first_release = std::string(32, '\0') + "caf::replies_to<hive.v1.HelloRequest>";
-  CHECK(told(first_release).message.starts_with("the node is older than this program"));
   CHECK(told(std::string(32, '\0')).message.find("not a hive node") != std::string::npos);
   CHECK(told(std::string(5'000, 'h')).code == errc::failed_precondition);
   CHECK(told("hive what\r\n\r\n").code == errc::failed_precondition);

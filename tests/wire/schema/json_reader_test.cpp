@@ -4,7 +4,6 @@
 #include "hive/v1/api.pb.h"
 #include "wire/schema/json_reader.hpp"
 #include "wire/schema/message_json.hpp"
-#include "wire/schema/release_json.hpp"
 
 using namespace hive;
 using google::protobuf::util::MessageDifferencer;
@@ -221,14 +220,6 @@ TEST_CASE("the bounds of a parameter are read and written") {
 
 TEST_CASE("a body may begin with a byte order mark") {
   CHECK(read<v1::TaskSpec>("\xEF\xBB\xBF{\"payload\": [1]}\r\n").payload() == "[1]");
-}
-
-TEST_CASE("the form that release 1.0.0 stored is the one of its JSON library") {
-  const char* const text =
-      GENERATE(R"({"n": 18446744073709551617, "m": -9223372036854775809, "u": 18446744073709551615})",
-               R"([1.10, 1E2, -0, -0.0, 1e-400, 12345678901234567.89, true, null, [], {}])",
-               R"({"b": 1, "a": {"x": 1, "x": [2.50]}, "\u0062": 3})", R"("\u00e4\/\u001F\u007f\b\ud83d\ude00")");
-  CHECK(schema::as_stored_by_release_1(text) == nlohmann::ordered_json::parse(text).dump());
 }
 
 TEST_CASE("a body may end with the null byte of a C string") {

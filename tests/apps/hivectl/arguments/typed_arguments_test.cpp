@@ -17,7 +17,6 @@
 #include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "config/settings_loader.hpp"
 #include "plan_files/plan_files.hpp"
-#include "tests/plan_files/edition.hpp"
 #include "wire/gate/access/greeting.hpp"
 
 namespace hive::hivectl {
@@ -85,9 +84,8 @@ TEST_CASE("the option --from-json names the line of a mistake") {
 
 TEST_CASE("plan, secret, token and payload files may have a byte order mark or be UTF-16") {
   const std::size_t encoding = GENERATE(0U, 1U, 2U);
-  CHECK(plan_files::read_plan_file(
-            saved_file{encodings_of(test::with_edition("steps:\r\n- name: a\r\n"))[encoding]}.path())
-            ->name(0) == "a");
+  CHECK(plan_files::read_plan_file(saved_file{encodings_of("steps:\r\n- name: a\r\n")[encoding]}.path())->name(0) ==
+        "a");
   CHECK(decode_json_payload(encodings_of("[1]")[encoding], {}) == "[1]");
   CHECK(decode_json_payload(encodings_of("[1]")[encoding], "text/plain") == encodings_of("[1]")[encoding]);
   const saved_file secret{encodings_of("0123abcd\r\n\r\n")[encoding]};
@@ -107,8 +105,8 @@ TEST_CASE("a configuration file may have a byte order mark, be UTF-16, or end it
 }
 
 TEST_CASE("a parameter keeps the spelling of its number, and takes True") {
-  auto plan = plan_files::read_plan(
-      test::with_edition("params: {release: 1.10, b: false, id: 0, phone: +1, n: +2}\nsteps: [{name: a}]"), "p.yaml");
+  auto plan =
+      plan_files::read_plan("params: {release: 1.10, b: false, id: 0, phone: +1, n: +2}\nsteps: [{name: a}]", "p.yaml");
   REQUIRE(
       set_parameters({"release=2.20", "b=True", "id=12345678901234567890123", "phone=+4912345", "n=2"}, plan->head()));
   CHECK(plan->head().arguments() == R"({"b":true,"id":12345678901234567890123,"n":2,"phone":4912345,"release":2.20})");

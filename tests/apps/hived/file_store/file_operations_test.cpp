@@ -60,13 +60,15 @@ struct store_in_memory final : piece_store {
 /// only one thread works at a time.
 class file_node {
  public:
-  explicit file_node(std::uint32_t level = core::rules_level_max, std::uint64_t bytes_max = 0) {
+  explicit file_node(std::uint64_t bytes_max = 0) {
     context->store = &tables;
     context->pieces = store;
     context->config.files.bytes_max = bytes_max;
     context->work_admission = std::make_shared<admission>(1000, 16 << 20);
     REQUIRE(rules_.load(*tables.read()));
-    raise_rules(level);
+    v1::Command raise;
+    raise.mutable_raise_rules()->set_level(core::rules_level_max);
+    REQUIRE(is_ok(apply(raise).status()));
     writer_ = system_.spawn([this] { return writer(); });
     files.emplace(system_, context, caf::actor_cast<ledger_actor>(writer_), caf::actor_cast<replicator_actor>(writer_));
   }
@@ -85,12 +87,6 @@ class file_node {
     rules_.flush(*change);
     static_cast<void>(change->commit());
     return outcome;
-  }
-  void raise_rules(std::uint32_t level) {
-    v1::Command command;
-    command.mutable_raise_rules()->set_level(level);
-    REQUIRE(is_ok(apply(command).status()));
-    context->rules_level = level;
   }
 
   static v1::WantPiecesRequest announcement(const std::vector<std::string>& contents) {
@@ -134,12 +130,23 @@ class file_node {
   [[nodiscard]] std::string name() { return store_object_name(hash, piece().generation()); }
   [[nodiscard]] bool is_whole() { return core::read_tree(*tables.read(), tree_)->pieces_missing() == 0; }
   [[nodiscard]] v1::FileStoreStatus totals() { return core::read_file_ledger(*tables.read()).totals(); }
-  /// As a leader of release 1.1.0 does when it misses the piece.
-  void record_damage() {
+  /// Leaves the rows that release 1.1.0 wrote when it missed the piece: it gave the piece a new name, and marked the
+  /// old object for removal.
+  void give_up_piece() {
     v1::Command command;
     command.mutable_change_files()->mutable_damaged()->set_hash(hash);
     command.mutable_change_files()->mutable_damaged()->set_generation(piece().generation());
     REQUIRE(is_ok(apply(command).status()));
+    const auto change = tables.write();
+    v1::FileLedger ledger = core::read_file_ledger(*change);
+    v1::PieceRecord record = piece();
+    change->put(core::table::file_trash, core::key{}.u64(record.generation()), hash);
+    ledger.mutable_totals()->set_pieces_to_remove(1);
+    ledger.set_generations(ledger.generations() + 1);
+    record.set_generation(ledger.generations());
+    change->put(core::table::file_piece, hash, record.SerializeAsString());
+    change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
+    REQUIRE(change->commit());
   }
 
   const std::string hash = sha256_hex("content");
@@ -273,13 +280,11 @@ TEST_CASE("an upload replaces a lost piece whose generation is above those of a 
   CHECK(node.is_whole());
 }
 
-TEST_CASE("the leader records a loss once the level allows it, and notices a piece that is back without a read") {
-  file_node node{core::level_20};
+TEST_CASE("the leader records a loss, and notices a piece that is back without a read") {
+  file_node node;
   node.upload();
   auto object = node.store->objects.extract(node.name());
   CHECK(node.read() == "data_loss");
-  node.raise_rules(core::rules_level_max);
-  node.files->tidy(true);
   CHECK_FALSE(node.is_whole());
   node.store->objects.insert(std::move(object));
   node.files->tidy(true);
@@ -287,13 +292,12 @@ TEST_CASE("the leader records a loss once the level allows it, and notices a pie
 }
 
 TEST_CASE("a piece that release 1.1.0 gave up is not removed, and is found under its old name") {
-  file_node node{core::level_20};
+  file_node node;
   node.upload();
   const std::string old_name = node.name();
-  node.record_damage();
+  node.give_up_piece();
   REQUIRE(node.name() != old_name);
   REQUIRE(node.totals().pieces_to_remove() == 1);
-  node.raise_rules(core::rules_level_max);
 
   SECTION("it is back before its removal") { node.files->tidy(false); }
   SECTION("it is half copied at its removal") {
@@ -374,7 +378,7 @@ TEST_CASE("an announcement of several commands is held whole or not at all") {
   std::vector<std::string> contents;
   for (std::uint64_t i = 0; i < count; ++i) contents.push_back(std::to_string(1'000 + i));
   const std::uint64_t bytes_max = GENERATE_COPY(4 * count - 1, 4 * count / 2, 4 * count);
-  file_node node{core::rules_level_max, bytes_max};
+  file_node node{bytes_max};
   const auto answer = node.announce(contents);
   if (bytes_max == 4 * count) {
     CHECK(answer->missing_size() == count);
