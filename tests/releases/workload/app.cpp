@@ -84,7 +84,7 @@ decltype(restarting)::output run_restarting(hive::context& ctx, const std::strin
 }  // namespace
 
 int main(int argc, char** argv) {
-  hive::app app{"cpp", 2028, {.worker_name = argc > 1 ? argv[1] : "", .slots = 4}};
+  hive::app app{"cpp", {.worker_name = argc > 1 ? argv[1] : "", .slots = 4}};
   app.on(noop, [](int number) { return number; });
   app.on(journaled, run_journaled);
   app.on(restarting, run_restarting);

@@ -11,14 +11,15 @@ from pathlib import Path
 import pytest
 from hive_orchestration import EventBus, FailedPreconditionError, StreamView, TaskEvent
 from hive_orchestration.testing import Server, find_program
-from scene import CHECKOUT, LANGUAGES, PATIENCE_S, STEP_RECORD, running_scene, wait_until
+from scene import CHECKOUT, HERE, LANGUAGES, PATIENCE_S, STEP_RECORD, running_scene, wait_until
 
 RELEASES = Path(__file__).parents[1]
 LISTED = [line.split() for line in (RELEASES / "releases.txt").read_text().splitlines() if not line.startswith("#")]
 WITH_JOURNALS = [version for version, *_, level in LISTED if int(level) >= 20]
 WITH_WORKFLOWS = [version for version, *_, level in LISTED if int(level) >= 21]
 WITH_APPS = [version for version, *_, level in LISTED if int(level) >= 22]
-WITH_EDITION_2028 = [version for version, *_, level in LISTED if int(level) >= 23]
+SINCE_1_4 = [version for version, *_, level in LISTED if int(level) >= 23]
+OLD_LABEL = "hive.rules=old"
 
 
 def unpack(archive, folder):
@@ -75,6 +76,14 @@ def reasons_of_shout(scene, plan, greeting):
     steps = {step["name"]: step for step in scene.ask("plan", "status", plan, "--steps")["steps"]}
     items = scene.ask("task", "list", "--array", steps["each"]["task_id"])["tasks"]
     return [steps["join"].get("reason"), *(item["status"].get("reason") for item in items)]
+
+
+def last_step(scene, plan):
+    return scene.ask("plan", "status", plan, "--steps")["steps"][-1].get("task_id")
+
+
+def is_held(scene, task, hold):
+    return task and f"hivectl hold release {hold}".encode() in scene.run("task", "explain", task)
 
 
 def step_key_prefix(work, function):
@@ -214,7 +223,7 @@ def test_an_entity_that_was_in_memory_or_canceled_has_kept_its_state(scene, work
         assert scene.steps_run(tasks[name]) == ["add-8"]
 
 
-@pytest.mark.parametrize("release", WITH_EDITION_2028)
+@pytest.mark.parametrize("release", SINCE_1_4)
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("name", ["waiting", "notified", "cleaning", "surviving"])
 def test_the_cancel_of_a_plain_task_arrives_once_and_later_steps_run(scene, work, language, name):
@@ -231,7 +240,7 @@ def test_the_cancel_of_a_plain_task_arrives_once_and_later_steps_run(scene, work
     }
 
 
-@pytest.mark.parametrize("release", WITH_EDITION_2028)
+@pytest.mark.parametrize("release", SINCE_1_4)
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("name", ["open", "decided"])
 def test_a_plain_task_whose_race_loses_a_signal_is_parked_until_its_code_reads_that(scene, work, language, name):
@@ -250,7 +259,7 @@ def test_a_plain_task_whose_race_loses_a_signal_is_parked_until_its_code_reads_t
     assert scene.steps_run(task) == (["award"] if name == "open" else [])
 
 
-@pytest.mark.parametrize("release", WITH_EDITION_2028)
+@pytest.mark.parametrize("release", SINCE_1_4)
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("steps", [["authorize", "capture"], ["capture"]], ids=["first step", "later step"])
 def test_a_step_that_was_running_in_a_plain_task_runs_again_with_its_key(scene, work, language, steps):
@@ -261,8 +270,8 @@ def test_a_step_that_was_running_in_a_plain_task_runs_again_with_its_key(scene, 
     assert scene.step_keys(task)[cut_off] == left["step_keys"][task][cut_off]
 
 
-@pytest.mark.parametrize("release", WITH_EDITION_2028)
-def test_a_plan_of_edition_2028_continues_and_its_cache_entries_hit(scene, work):
+@pytest.mark.parametrize("release", SINCE_1_4)
+def test_a_plan_that_is_not_old_continues_and_its_cache_entries_hit(scene, work):
     scene.run("task", "signal", work["gated_2028"], "go")
     assert scene.result(work["gated_2028"]) == "kept"
     plan = scene.ask("plan", "run", "shout-2028", "-p", f"source={json.dumps(work['shout']['source'])}")["plan_id"]
@@ -298,29 +307,54 @@ def test_a_folder_is_read_whole(scene, work):
     assert (tree / "link").readlink() == Path("program")
 
 
-def test_a_waiting_plan_reads_the_file_of_its_earlier_step(scene, work):
-    scene.run("task", "signal", work["gated"], "go")
-    assert scene.result(work["gated"]) == "kept"
+def test_a_waiting_old_plan_is_held_and_then_reads_the_file_of_its_earlier_step(scene, work):
+    plan, hold = work["gated"], f"label:{OLD_LABEL}"
+    assert [task["id"] for task in scene.ask("task", "list", "--label", OLD_LABEL)["tasks"]] == [plan]
+    scene.run("task", "signal", plan, "go")
+    wait_until("the last step is held", lambda: is_held(scene, last_step(scene, plan), hold))
+    assert b"stored before release 2.0" in scene.run("task", "explain", plan)
+    assert scene.ask("task", "get", last_step(scene, plan))["status"]["attempt"] == 0
+
+    scene.run("hold", "release", hold)
+    assert scene.result(plan) == "kept"
 
 
 def test_the_outputs_of_a_finished_plan_are_read(scene, work):
     assert scene.run("file", "get", f"{work['shout']['plan']}/join/all", "-") == b"ONE\nTWO\n"
 
 
-def test_each_version_of_a_definition_runs_with_the_cache_entries_that_are_valid(release, scene, work):
+def test_an_old_plan_is_not_rerun_without_its_file(scene, work):
+    with pytest.raises(RuntimeError, match=r"failed_precondition.*plan retry"):
+        scene.run("plan", "rerun", work["shout"]["plan"], "--all")
+
+
+def test_an_old_definition_and_its_schedule_run_once_the_file_is_applied_again(release, scene, work):
     def cache_keys():
         return [entry["key"] for entry in scene.ask("cache", "list")]
 
     old_keys = work["shout"]["cache_keys"]
     assert cache_keys() == old_keys
-    source = json.dumps(work["shout"]["source"])
-    first = scene.ask("plan", "run", "shout@1", "-p", f"source={source}")["plan_id"]
-    has_old_keys = release == "1.1.0"  # new plans do not use the keys of rules level 20
-    assert reasons_of_shout(scene, first, "hello") == [None if has_old_keys else "cached"] * 3
+    source = f"source={json.dumps(work['shout']['source'])}"
+    for version, command in ((1, ("plan", "run", "shout@1", "-p", source)), (2, ("schedule", "trigger", "daily"))):
+        with pytest.raises(RuntimeError, match=rf"version {version} of .* before release 2\.0.*apply it again"):
+            scene.run(*command)
+    status = scene.ask("schedule", "show", "daily")["schedule"]["status"]
+    assert status["is_paused"]
+    assert "Apply its file again" in status["pause_text"]
+
+    scene.run("plan", "define", HERE / "shout.yaml")
+    first = scene.ask("plan", "run", "shout", "-p", source)["plan_id"]
+    # The entries of old plans never hit. Release 1.4.0 has also run the same steps in a plan that is not old.
+    has_valid_entries = release in SINCE_1_4
+    assert reasons_of_shout(scene, first, "hello") == ["cached" if has_valid_entries else None] * 3
+
+    (scene.folder / "second.yaml").write_text((HERE / "shout.yaml").read_text().replace(": hello", ": welcome"))
+    scene.run("plan", "define", "second.yaml")
+    scene.run("schedule", "resume", "daily")
     (newest,) = scene.ask("schedule", "trigger", "daily")["task_ids"]
     assert reasons_of_shout(scene, newest, "welcome") == ["cached"] * 3
     assert set(old_keys) <= set(cache_keys())
-    assert len(cache_keys()) == len(old_keys) + (3 if has_old_keys else 0)
+    assert len(cache_keys()) == len(old_keys) + (0 if has_valid_entries else 3)
 
 
 def test_a_backup_that_is_restored_paused_continues_once_it_is_released(release, tmp_path):
@@ -336,14 +370,9 @@ def test_a_backup_that_is_restored_paused_continues_once_it_is_released(release,
         function = work["functions"]["python approved"]
         scene.run("task", "signal", function, "go", '"late"')
         scene.run("task", "signal", work["gated"], "go")
-
-        def is_held(task):
-            return task and b"hivectl hold release restore" in scene.run("task", "explain", task)
-
-        def last_step():
-            return scene.ask("plan", "status", work["gated"], "--steps")["steps"][-1].get("task_id")
-
-        wait_until("the function and the step are held", lambda: is_held(function) and is_held(last_step()))
+        scene.run("hold", "release", f"label:{OLD_LABEL}")  # the restore has converted the data
+        wait_until("the function is held", lambda: is_held(scene, function, "restore"))
+        wait_until("the step is held", lambda: is_held(scene, last_step(scene, work["gated"]), "restore"))
         assert scene.steps_run(function) == []
 
         scene.run("hold", "release", "restore")
