@@ -13,6 +13,10 @@ namespace {
 
 constexpr std::size_t shown_source_bytes_max = 100;
 
+std::string shown_source(const expression& embedded) {
+  return std::string{cut_utf8(embedded.to_text(), shown_source_bytes_max)};
+}
+
 error refuse_expression(const expression& embedded, const std::string& problem) {
   return {errc::invalid_argument, "${{ " + shown_source(embedded) + " }}: in a strict plan, " + problem, {}};
 }
@@ -42,7 +46,7 @@ result<void> add_literal(const expression& embedded, const value& what, std::str
 }  // namespace
 
 result<shell_code> make_literal_code(const text_template& source, const std::string& program, bool is_shell,
-                                     const text_source& text_of, budget& cost) {
+                                     const text_source& text_of, budget& cost, bool is_check) {
   const error has_nul{errc::invalid_argument, "shell code cannot contain a NUL character", {}};
   shell_code code;
   std::uint64_t bytes = 0;
@@ -65,7 +69,7 @@ result<shell_code> make_literal_code(const text_template& source, const std::str
       }
     }
   }
-  auto filled = fill_literal_script(code.text, code.values, cost, program);
+  auto filled = fill_literal_script(code.text, code.values, cost, program, is_check);
   if (!filled) return filled.failure();
   if (filled->size() > budget::result_bytes_max) return result_too_large();
   code.text = *std::move(filled);
@@ -92,10 +96,6 @@ std::string literal_sample(const expression& embedded, const type_lookup& types)
   const auto type = embedded.check_types(types);
   if (embedded.is_call_of("int") || embedded.is_call_of("size") || (type && type->is_int())) return "1";
   return embedded.is_call_of("quote") ? "'x'" : "x";
-}
-
-std::string shown_source(const expression& embedded) {
-  return std::string{cut_utf8(embedded.to_text(), shown_source_bytes_max)};
 }
 
 }  // namespace hive::expr

@@ -24,8 +24,9 @@ struct shell_code {
 /// Fills in code that `program` reads. If that is not a shell, it passes the code on to one, as ssh does.
 /// invalid_argument if a value cannot be kept literal. Apart from three control characters, that depends only on
 /// whether the value is an integer, and on the code around it, which includes the values of raw().
+/// `is_check`: see fill_literal_script().
 result<shell_code> make_literal_code(const text_template& source, const std::string& program, bool is_shell,
-                                     const text_source& text_of, budget& cost);
+                                     const text_source& text_of, budget& cost, bool is_check);
 
 /// Whether the text is one expression, apart from white space.
 bool is_one_expression(const text_template& source);
@@ -35,8 +36,5 @@ result<void> check_whole_code(const text_template& source);
 
 /// Stands for the expression's text when a plan is checked. It is an integer only if every value is.
 std::string literal_sample(const expression& embedded, const type_lookup& types);
-
-/// The start of the expression, for messages.
-std::string shown_source(const expression& embedded);
 
 }  // namespace hive::expr

@@ -105,7 +105,8 @@ result<value> fill_data(const text_template& source, const json_place& place, sc
 
 /// The code at `place` with literal values; nothing if no shell reads it.
 result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>& fields, const text_template& source,
-                                                  const json_place& place, const text_source& text_of, budget& cost) {
+                                                  const json_place& place, const text_source& text_of, budget& cost,
+                                                  bool is_check) {
   // One expression can also give the list or the payload that contains the code.
   const bool gives_code = std::any_of(fields.begin(), fields.end(), [&](const code_field& one) {
     return one.is_shell && (one.covers(place) || place.depth == 0 || (place.depth == 1 && place.key == one.key));
@@ -113,7 +114,7 @@ result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>&
   if (auto whole = gives_code ? check_whole_code(source) : result<void>{}; !whole) return whole.failure();
   const code_field* const field = field_at(fields, place);
   if (field == nullptr || !takes_shell_code(field->program)) return std::optional<shell_code>{};
-  auto code = make_literal_code(source, field->program, field->is_shell, text_of, cost);
+  auto code = make_literal_code(source, field->program, field->is_shell, text_of, cost, is_check);
   if (!code) return code.failure();
   return std::optional{*std::move(code)};
 }
@@ -125,7 +126,7 @@ result<std::string> fill_fields(std::string_view payload, const std::vector<code
     return what ? from.with_paths(*what, cost) : what;
   };
   const template_filler fill = [&](const text_template& source, const json_place& place) -> result<value> {
-    const auto code = literal_code_at(fields, source, place, evaluate, cost);
+    const auto code = literal_code_at(fields, source, place, evaluate, cost, /*is_check=*/false);
     if (!code) return code.failure();
     if (const std::optional<shell_code>& literal = *code) return value{literal->text};
     return fill_data(source, place, from, cost);
@@ -198,7 +199,7 @@ result<std::vector<code_risk>> check_process_template(std::string_view payload, 
   };
   const template_filler check = [&](const text_template& found, const json_place& place) -> result<value> {
     budget of_step;
-    const auto code = literal_code_at(fields, found, place, sample, of_step);
+    const auto code = literal_code_at(fields, found, place, sample, of_step, /*is_check=*/true);
     if (!code) return code.failure();
     if (const std::optional<shell_code>& literal = *code) {
       add_value_risks(*literal, risks);

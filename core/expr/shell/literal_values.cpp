@@ -84,6 +84,7 @@ std::string shell_scanner::literal_words(const shell_value& value) {
 code_source shell_scanner::reader_of(const command& in) {
   using place = code_source::place;
   if (in.reader) return *in.reader;
+  if (in.group_reader && in.redirected == target::here_string) return *in.group_reader;
   if (in.words.empty() || in.redirected == target::file) return {};
   if (in.redirected == target::here_string) {
     code_source found = find_code(in.words);
@@ -171,11 +172,12 @@ void shell_scanner::end_name_before_value() {
 }
 
 result<std::string> fill_literal_script(std::string_view script, std::span<shell_value> values, budget& cost,
-                                        std::string_view shell) {
+                                        std::string_view shell, bool is_check) {
   if (values.empty()) return std::string{script};
   if (!cost.spend_bytes(script.size())) return out_of_work(cost);
   shell_fill fill{values, cost};
   fill.is_bash = shell == "bash";
+  fill.is_check = is_check;
   std::string filled = shell_scanner{script, fill}.script();
   if (fill.failure) return *std::move(fill.failure);
   for (const shell_value& value : values) {

@@ -113,9 +113,12 @@ void shell_scanner::separator(command_list& list) {
   const char letter = ends_branch || take("||") || take("&&") ? ';' : take();
   if (letter == '|') take("&");
   if (letter != '\n' && sees("\\\n") && is_one_of(peek(2), ";&")) fill_.is_uncertain = true;
-  const bool is_empty = list.current.words.empty() && !list.current.has_prefix;
+  const bool is_empty = list.current.words.empty() && !list.current.has_prefix && !list.current.group_reader;
   if (letter != '\n' || !is_empty) end_command(list, letter == '|');
-  if (letter == '\n') document_bodies(list);
+  if (letter != '\n') return;
+  const std::size_t first_piped_value = list.first_piped_value;
+  document_bodies(list);
+  if (fill_.is_check && list.is_piped) list.first_piped_value = first_piped_value;
 }
 
 void shell_scanner::open_parenthesis(command_list& list) {
@@ -127,6 +130,7 @@ void shell_scanner::open_parenthesis(command_list& list) {
     arithmetic('(', ')', shell_context::restricted);
   } else {
     list.open.push_back(out_.ends_with('=') && list.test == operand::none ? opened::array : opened::parenthesis);
+    if (list.is_in(opened::parenthesis)) open_group(list, false);
     take();
   }
   end_command(list, false);
@@ -140,6 +144,7 @@ bool shell_scanner::close_parenthesis(command_list& list) {
   if (list.is_in(opened::pattern)) {
     list.open.back() = opened::case_body;
   } else if (list.is_in(opened::parenthesis) || list.is_in(opened::array)) {
+    if (list.is_in(opened::parenthesis)) close_group(list);
     list.open.pop_back();
   } else {
     fill_.is_uncertain = true;
@@ -213,6 +218,7 @@ void shell_scanner::end_word(command_list& list) {
   if (std::exchange(in.redirected, target::none) != target::none) return;
   const std::string_view keyword = is_literal ? std::string_view{text} : std::string_view{};
   const bool is_in_array = list.is_in(opened::array);
+  follow_group(list, keyword);
   if (!is_in_array && follow_keyword(list, keyword)) return;
   if (in.words.empty() && is_among(keyword, {"time", "-p"})) return;
   const evaluated_words::place place{list.test != operand::none, is_in_array};
@@ -254,12 +260,46 @@ bool shell_scanner::follow_keyword(command_list& list, std::string_view keyword)
   return true;
 }
 
+void shell_scanner::follow_group(command_list& list, std::string_view keyword) {
+  const command& in = list.current;
+  if (in.words.size() == 2 && in.words[0] == "function" && keyword == "{") return open_group(list, false);
+  if (keyword == "esac" && list.is_in(opened::pattern_start)) return close_group(list);
+  const bool is_in_case_head = list.is_in(opened::case_subject) || list.is_in(opened::case_in);
+  if (!in.words.empty() || in.has_prefix || list.position() != operand::none || is_in_case_head) return;
+  const bool is_loop = is_among(keyword, {"while", "until", "for", "select"});
+  if (is_loop || is_among(keyword, {"{", "if", "case"})) open_group(list, is_loop);
+  if (is_among(keyword, {"}", "fi", "esac", "done"})) close_group(list);
+}
+
+void shell_scanner::open_group(command_list& list, bool is_loop) {
+  if (!fill_.is_check) return;
+  list.groups.push_back({list.first_piped_value, list.first_own_value, list.first_piped_document, is_loop});
+  list.first_piped_value = list.first_own_value = fill_.next_value;
+  list.first_piped_document = list.documents.size();
+  list.is_piped = false;
+}
+
+/// The group becomes the current command of the pipeline in which it opened.
+void shell_scanner::close_group(command_list& list) {
+  if (list.groups.empty()) return;
+  const group& closed = list.groups.back();
+  list.first_piped_value = closed.first_piped_value;
+  list.first_own_value = closed.first_own_value;
+  list.first_piped_document = closed.first_piped_document;
+  // In `{ (sh) }`, no separator has ended the inner group.
+  std::optional<code_source>& reader = list.current.group_reader;
+  if (!reader || reader->program.empty()) reader = closed.reader;
+  list.groups.pop_back();
+}
+
 /// Only now is it known whether the command runs what it reads.
 void shell_scanner::end_command(command_list& list, bool is_piped) {
   const bool has_input = list.first_piped_value < list.first_own_value || !list.documents.empty();
-  code_source reader = has_input ? find_code(list.current.words) : code_source{};
+  code_source reader = has_input || !list.groups.empty() ? find_code(list.current.words) : code_source{};
   if (reader.from != code_source::place::standard_input && reader.program != "ssh") reader = {};
+  if (reader.program.empty()) reader = list.current.group_reader.value_or(code_source{});
   const bool runs_input = !reader.program.empty();
+  if (runs_input && !list.groups.empty() && !list.groups.back().is_loop) list.groups.back().reader = reader;
   for (std::size_t i = list.first_piped_document; i < list.documents.size(); ++i) {
     std::optional<code_source>& known = list.documents[i].reader;
     if (known && runs_input) reader.is_shell = false;  // earlier commands of the pipeline may change the text
@@ -269,6 +309,7 @@ void shell_scanner::end_command(command_list& list, bool is_piped) {
     fill_.values[list.first_piped_value].evaluator = reader.program;
   list.current = {};
   list.first_own_value = fill_.next_value;
+  list.is_piped = is_piped;
   if (is_piped) return;
   list.first_piped_value = fill_.next_value;
   list.first_piped_document = list.documents.size();
@@ -321,6 +362,7 @@ void shell_scanner::document_bodies(command_list& list) {
     take("\n");
   }
   list.first_piped_document = 0;
+  for (group& open : list.groups) open.first_piped_document = 0;
   list.first_piped_value = list.first_own_value = fill_.next_value;
 }
 

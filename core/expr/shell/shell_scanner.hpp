@@ -29,6 +29,7 @@ struct shell_fill {
   /// known to be bash.
   bool differs_in_dash = false;
   bool is_bash = false;
+  bool is_check = false;           // see fill_literal_script()
   std::size_t open_documents = 0;  // here-documents around the text that is being read
   bool strips_tabs = false;        // the innermost of them began with <<-
   std::optional<error> failure = {};
@@ -59,9 +60,10 @@ class shell_scanner {
     bool has_prefix = false;     // assignments or redirections came before the name
     std::size_t subscripts = 0;  // open brackets of NAME[
     target redirected = target::none;
-    std::optional<code_source> reader;  // of a here-document: known beforehand
-    operand position = operand::none;   // of the current word
-    std::string defaults;               // of ${NAME:-...} in the current word, after quote removal
+    std::optional<code_source> reader;        // of a here-document: known beforehand
+    std::optional<code_source> group_reader;  // set if the command is a group that has just closed
+    operand position = operand::none;         // of the current word
+    std::string defaults;                     // of ${NAME:-...} in the current word, after quote removal
     evaluated_words evaluation;
     const shell_value* suspect = nullptr;  // the last value that could be part of a subscript with code
     bool is_case_subject = false;          // the current word follows `case`
@@ -82,11 +84,22 @@ class shell_scanner {
 
   enum class opened : std::uint8_t { parenthesis, array, case_subject, case_in, pattern_start, pattern, case_body };
 
+  /// A compound command, such as `( )`, `{ }`, `if` or a loop. Its commands share its input and its output.
+  struct group {
+    std::size_t first_piped_value = 0;  // these three are those of the list where it opened
+    std::size_t first_own_value = 0;
+    std::size_t first_piped_document = 0;
+    bool is_loop = false;     // its input is for `read`
+    code_source reader = {};  // a command in it that runs its input
+  };
+
   /// A list of commands: the script, or the inside of $( ).
   struct command_list {
     bool is_substitution = false;
     command current;
     std::vector<opened> open;
+    std::vector<group> groups;             // only in a check
+    bool is_piped = false;                 // the current command follows a pipe
     std::vector<here_document> documents;  // their bodies begin at the next line
     std::size_t first_piped_value = 0;     // of the current pipeline
     std::size_t first_own_value = 0;       // of the current command
@@ -130,6 +143,9 @@ class shell_scanner {
   void word(command& in);
   void end_word(command_list& list);
   static bool follow_keyword(command_list& list, std::string_view keyword);
+  void follow_group(command_list& list, std::string_view keyword);
+  void open_group(command_list& list, bool is_loop);
+  static void close_group(command_list& list);
   void end_command(command_list& list, bool is_piped);
   void open_document(command_list& list);
   void document_bodies(command_list& list);
