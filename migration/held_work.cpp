@@ -88,8 +88,11 @@ void pause_schedule(workspace& work, const v1::Schedule& schedule) {
   pause.set_name(schedule.spec().name());
   pause.set_is_paused(true);
   const std::string& earlier = schedule.status().pause_text();
-  pause.set_message("Its plan " + what_changed + ". Apply its file again, and then run hivectl schedule resume." +
-                    (earlier.empty() ? "" : " It was already paused: " + earlier));
+  const int waiting = schedule.status().waiting_size();
+  pause.set_message(
+      "Its plan " + what_changed + ". Apply its file again, and then run hivectl schedule resume." +
+      (waiting == 0 ? "" : " Then backfill the skipped runs that were waiting: " + std::to_string(waiting) + ".") +
+      (earlier.empty() ? "" : " It was already paused: " + earlier));
   apply_or_throw(work, std::move(command));
 }
 
@@ -111,7 +114,7 @@ position pause_old_schedules(workspace& work) {
   return work.walk(table::schedule_work, [&](const std::string& at, const std::string& row) {
     auto scheduled = core::parse_row<v1::ScheduledWork>(table::schedule_work, row);
     const auto schedule = core::views::read_record<v1::Schedule>(work.tables(), table::schedule, at);
-    const bool could_differ = schedule_could_differ(scheduled);
+    const bool could_differ = schedule_could_differ(scheduled, work.old_level() < level_of_1_1);
     if (!schedule || (!could_differ && !needs_refused_definition(work, scheduled))) return;
     pause_schedule(work, *schedule);
     if (!could_differ) return;
@@ -127,7 +130,7 @@ position hold_old_plans(workspace& work) {
   return work.walk(table::plan, [&](const std::string& at, const std::string& row) {
     const task_id id{core::read_u64(at, 0)};
     auto plan = core::parse_row<v1::PlanSpec>(table::plan, row);
-    if (!plan_could_differ(on.tables, id.value, plan)) return;
+    if (!plan_could_differ(on.tables, id.value, plan, work.old_level() < level_of_1_1)) return;
     if (plan.has_staged_parent()) {
       add_old_label(*plan.mutable_staged_parent());
       on.tables.put(table::plan, at, plan.SerializeAsString());

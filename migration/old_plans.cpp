@@ -99,10 +99,15 @@ bool prepared_could_differ(const v1::CreatePlan& plan, old_rules rules) {
 }
 
 /// A retry can repeat the failed items of an array that has completed, even after its plan has.
-bool may_still_run(const core::table_reader& tables, const v1::TaskStatus& step, v1::PlanState plan) {
-  if (step.state() != v1::TASK_STATE_COMPLETED) return plan != v1::PLAN_STATE_COMPLETED;
+bool has_failed_items(const core::table_reader& tables, const v1::TaskStatus& step) {
   const auto array = core::views::read_record<v1::Array>(tables, table::array, core::key{}.u64(step.array_id()));
   return array && array->failed() + array->canceled() != 0;
+}
+
+/// Whether a retry of the plan can run this step although it has completed. `may_run` has the steps before it.
+bool may_run_again(const v1::PlanStep& step, const std::vector<bool>& may_run) {
+  return step.is_finally() || step.ends_plan() != v1::PLAN_END_UNSPECIFIED || step.takes_fingerprints() ||
+         std::ranges::any_of(step.needs(), [&](std::uint32_t need) { return may_run.at(need); });
 }
 
 /// A document without steps is a definition that is looked up later.
@@ -152,23 +157,31 @@ bool brings_old_plan(const v1::Command& command) {
          is_old_plan(command.define_plan().create_plan().begin());
 }
 
-bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const v1::PlanSpec& plan) {
+bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const v1::PlanSpec& plan,
+                       bool is_of_release_1_0) {
   const auto status = core::views::read_plan_status(tables, id);
   if (!status || status->sweep() == v1::PlanStatus::SWEEP_PURGE || status->sweep() == v1::PlanStatus::SWEEP_DROP)
     return false;
-  const old_rules rules =
-      old_rules{.has_external_inputs = status->has_fingerprints(), .is_of_release_1_0 = plan.expression_edition() == 0}
-          .of(plan);
+  const old_rules rules = old_rules{.has_external_inputs = status->has_fingerprints(),
+                                    .is_of_release_1_0 = is_of_release_1_0 || plan.expression_edition() == 0}
+                              .of(plan);
   // A client's upload ends with the node, but a sub-plan will get the rest of its steps.
   if (status->state() == v1::PLAN_STATE_STAGED) return rules.is_old && plan.parent_step_id() != 0;
   std::optional<v1::PlanDocuments> documents;
   std::optional<document_walk> walk;
+  bool may_retry = status->state() != v1::PLAN_STATE_COMPLETED;
+  std::vector<bool> may_run(plan.step_count());
   for (std::uint32_t index = 0; index < plan.step_count(); ++index) {
     const auto step_status = core::views::read_status(tables, plan.first_step_task_id() + index);
-    if (!step_status || !may_still_run(tables, *step_status, status->state())) continue;
     const auto step = core::views::read_step(tables, id, index);
+    if (!step_status || !step) continue;  // a repair has removed the row, and removes the plan next
+    const bool has_completed = step_status->state() == v1::TASK_STATE_COMPLETED;
+    const bool has_items_to_retry = has_completed && has_failed_items(tables, *step_status);
+    may_retry = may_retry || has_items_to_retry;
+    may_run[index] = has_items_to_retry || (may_retry && (!has_completed || may_run_again(*step, may_run)));
+    if (!may_run[index]) continue;
     const auto task = core::views::read_spec(tables, plan.first_step_task_id() + index);
-    if (!step || !task) continue;  // a repair has removed the row, and removes the plan next
+    if (!task) continue;
     if (step->sub_plan() != 0 && !walk)
       walk.emplace(documents.emplace(core::read_documents(tables, core::root_of(id, plan))));
     if (walk ? walk->could_differ(rules, *step, *task) : step_could_differ(rules, *step, *task)) return true;
@@ -176,8 +189,9 @@ bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const
   return false;
 }
 
-bool schedule_could_differ(const v1::ScheduledWork& work) {
-  return prepared_could_differ(work.create_plan(), {.is_of_release_1_0 = work.expression_edition() == 0});
+bool schedule_could_differ(const v1::ScheduledWork& work, bool is_of_release_1_0) {
+  return prepared_could_differ(work.create_plan(),
+                               {.is_of_release_1_0 = is_of_release_1_0 || work.expression_edition() == 0});
 }
 
 bool definition_could_differ(const v1::StoredDefinition& definition) {

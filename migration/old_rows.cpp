@@ -24,7 +24,6 @@ namespace {
 using core::key;
 using core::table;
 
-constexpr std::uint32_t level_of_1_1 = 20;
 constexpr std::uint32_t level_of_1_2 = 21;
 
 // Rows of table::meta that exist while the holds or the label index are incomplete.

@@ -148,6 +148,33 @@ TEST_CASE("only the steps that may still run decide whether an old plan is held"
   CHECK(count_leases(data, worker) == (has_failed ? 0 : 1));
 }
 
+TEST_CASE("an old plan is held if a retry would repeat a completed step that could differ") {
+  const std::string relation = GENERATE("is_finally: true", R"(needs: "a" trigger: STEP_TRIGGER_ENDED)");
+  old_data data;
+  const v1::Worker worker = data.register_worker();
+  const std::string text = function_step + R"(steps { name: "b" has_templates: true )" + relation +
+                           R"( task { type: "process" payload: '{"argv":["echo","${{ 1 }}"]}' } })";
+  const std::uint64_t plan = data.applied(create_command(stored_as::no_edition, text)).id();
+  for (const bool has_failed : {true, false}) {
+    v1::Command report;
+    report.set_reporting_worker_id(worker.id());
+    report.mutable_report()->set_task_id(data.lease(worker).at(0));
+    report.mutable_report()->set_attempt(1);
+    if (has_failed) report.mutable_report()->mutable_failed();
+    if (!has_failed) report.mutable_report()->mutable_completed();
+    data.applied(report);
+  }
+  data.convert();
+
+  v1::Command retry;
+  retry.mutable_control_plan()->set_plan_id(plan);
+  retry.mutable_control_plan()->set_action(v1::ControlPlan::ACTION_RETRY);
+  data.applied(retry);
+  CHECK(count_leases(data, worker) == 0);
+  data.applied(release_command());
+  CHECK(count_leases(data, worker) == 1);
+}
+
 TEST_CASE("an old plan with the most labels is held too, and keeps its own") {
   old_data data;
   const v1::Worker worker = data.register_worker();
