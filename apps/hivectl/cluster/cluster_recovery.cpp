@@ -112,14 +112,16 @@ result<void> recover_cluster(const std::filesystem::path& data_dir, std::uint64_
   if (const auto address = config::parse_reachable_endpoint(endpoint, "--endpoint"); !address) return address.failure();
   const auto opened = open_stopped(data_dir);
   if (!opened) return opened.failure();
-  if (auto converted = migration::convert_if_old(**opened); !converted) return converted;
   try {
+    // The id is checked first, because no earlier release opens a converted folder.
+    const auto before = read_cluster(*(*opened)->write());
+    if (auto known = before ? check_known(*before, self) : before.failure(); !known) return known;
+    if (auto converted = migration::convert_if_old(**opened); !converted) return converted;
     const auto transaction = (*opened)->write();
     replication::table_log_store log{*transaction};
     const auto found = read_cluster(*transaction);
     if (!found) return found.failure();
     const replication::node_id id{self};
-    if (auto known = check_known(*found, self); !known) return known;
     if (auto done = apply_whole_log(*transaction, found->log); !done) return done;
     if (auto done = continue_after_rewind(*transaction, {"the cluster was recovered from one member"}); !done)
       return done;

@@ -93,7 +93,8 @@ result<void> repair_folder(persistence::rewrite_options options, repair_report& 
   options.on_progress("checking tables", 0, 0);
   const auto opened = open_stopped(options.folder);
   if (!opened) return opened.failure();
-  if (auto converted = migration::convert_if_old(**opened); !converted) return converted;
+  // The checker knows only today's rules, and a converted member could not rejoin the cluster of its release.
+  if (migration::is_old(*(*opened)->write())) return {};
   return require_consistent(*(*opened)->read());
 } catch (const core::table_error& problem) {
   return error{problem.code(), problem.what(), {}};
