@@ -66,6 +66,7 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequ
       auto& command = batch.add_command(i);
       command.set_reporting_worker_id(request.worker_id());
       if (request.has_caller()) *command.mutable_caller() = request.caller();
+      if (report.has_record()) report.mutable_record()->clear_arguments();  // they can hold secrets
       command.mutable_report()->Swap(&report);
       const v1::JournalRecord& record = command.report().record();
       if (!record.has_call() && !record.has_deliver()) continue;

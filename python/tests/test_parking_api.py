@@ -127,7 +127,7 @@ def test_a_persistent_child_ends_at_attempts_that_somebody_has_chosen(node, api,
     assert parents.claim()["journal"]["entries"][0]["outcome"] == "failed"
 
 
-def test_hivectl_shows_the_arguments_of_a_step_that_waits_for_an_operator(node, api):
+def test_hivectl_shows_a_step_that_waits_for_an_operator_but_no_arguments_are_stored(node, api):
     worker = Session(api, "order", journal_level=23)
     task, mail = worker.begin(), entry_key("step", "mail")
     worker.record(mail, open={}, arguments={"to": "ann"})
@@ -139,6 +139,6 @@ def test_hivectl_shows_the_arguments_of_a_step_that_waits_for_an_operator(node, 
         shown = hivectl(node, "task", *command)
         assert "needs an operator" in shown
         assert "9999-" not in shown
-    assert 'arguments {"to":"ann"}' in hivectl(node, "task", "journal", task)
+    assert '"ann"' not in hivectl(node, "task", "journal", task)
     hivectl(node, "task", "retry", task)
-    assert worker.claim()["journal"]["entries"][0]["arguments"] == {"to": "ann"}
+    assert "arguments" not in worker.claim()["journal"]["entries"][0]
