@@ -144,15 +144,10 @@ result<void> marker_resolver::take_input(const v1::StepInput& input, bool is_com
   if (input.is_array()) return take_items(markers);
   // An array that was skipped has no items, and so gives null like any skipped step.
   markers.of_result.insert(markers.of_result.end(), markers.of_values.begin(), markers.of_values.end());
-  const bool is_process = assignment_.spec().type() == "process";
   for (const auto check : {check_not_omitted, check_stdout}) {
-    auto checked = check(input.result(), markers.of_result);
-    if (checked) continue;
-    // Functions of release 1.1.0 ran with such values, and may not need the missing part. Commands never did.
-    if (is_process) return checked;
-    warnings_.push_back(checked.failure().message);
+    if (auto checked = check(input.result(), markers.of_result); !checked) return checked;
   }
-  if (is_process) {
+  if (assignment_.spec().type() == "process") {
     if (auto checked = check_text_for_process(input.result(), markers.of_result); !checked) return checked;
   }
   const marker& first = markers_.front();

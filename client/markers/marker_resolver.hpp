@@ -35,8 +35,6 @@ class marker_resolver {
   progress start();
   /// Takes the response to the last request.
   progress take_page(const v1::GetStepInputsResponse& page);
-  /// One message for each step whose value is passed although it is incomplete.
-  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   /// The markers that name one step.
@@ -58,7 +56,6 @@ class marker_resolver {
   v1::TaskAssignment& assignment_;
   const std::size_t bytes_max_;
   std::vector<marker> markers_;
-  std::vector<std::string> warnings_;
   std::vector<std::string> values_;                        // by marker; empty: it has none
   std::size_t bytes_ = 0;                                  // of the payload with these values
   std::optional<v1::TaskResult> raw_;                      // a result that is the whole payload, and not JSON

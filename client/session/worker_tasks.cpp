@@ -38,7 +38,7 @@ constexpr milliseconds deadline_allowance{1'000};
 constexpr milliseconds resources_patience{5'000};
 
 /// Puts values in place of the payload's markers. Returns the task's outcome if its handler cannot run.
-std::optional<task_outcome> resolve_markers(running_task& task, task_context& context, channel& calls) {
+std::optional<task_outcome> resolve_markers(running_task& task, channel& calls) {
   marker_resolver resolver{task.assignment};
   auto next = resolver.start();
   while (next && *next) {
@@ -47,8 +47,6 @@ std::optional<task_outcome> resolve_markers(running_task& task, task_context& co
     if (!page) return task_returned{"the results of earlier steps cannot be read: " + page.failure().message};
     next = resolver.take_page(*page);
   }
-  for (const std::string& warning : resolver.warnings())
-    context.log(v1::TaskLogChunk::STREAM_STDERR, "hive: " + warning + "\n");
   if (next) return std::nullopt;
   return task_failure{next.failure().message, /*is_retryable=*/false, {}, {}};
 }
@@ -400,7 +398,7 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
   task_context context(*this, task);
   try {
     if (!task->assignment.marker_offsets().empty() && !options_.keeps_markers) {
-      if (auto outcome = resolve_markers(*task, context, *calls_)) return *std::move(outcome);
+      if (auto outcome = resolve_markers(*task, *calls_)) return *std::move(outcome);
     }
     const bool has_journal =
         durable::has_history(task->assignment.journal()) || durable::facts_of(task->assignment).has_final_cancel;

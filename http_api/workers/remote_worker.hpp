@@ -14,7 +14,6 @@
 #include "client/network/requester.hpp"
 #include "hive/v1/api.pb.h"
 #include "http_api/requests/json_pool.hpp"
-#include "http_api/workers/marker_choice.hpp"
 #include "http_api/workers/silence_clock.hpp"
 
 namespace hive::gateway {
@@ -37,8 +36,8 @@ struct work {
 
 /// How a session treats the markers in payloads (base/markers.hpp).
 struct marker_policy {
-  marker_choice choice = marker_choice::node;
-  json_pool_ptr pool;  // for large values; required unless no payload has markers
+  bool is_kept = false;  // the worker replaces them, unless the assignment has is_payload_resolved
+  json_pool_ptr pool;    // for large values; required unless no payload has markers
 };
 
 /// The session actor of a worker that speaks HTTP. The worker's messages pass through unchanged. This class adds only

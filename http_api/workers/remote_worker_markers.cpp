@@ -1,30 +1,14 @@
 // The side of remote_worker that puts values in place of a payload's markers. A resolved payload is made when a worker
 // asks for tasks, and lasts until it is handed over, so the tasks that a session holds keep their stored size.
-#include <chrono>
 #include <exception>
 #include <utility>
 
-#include <spdlog/spdlog.h>
-
-#include "base/ids.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/markers/marker_resolver.hpp"
-#include "config/logging.hpp"
 #include "http_api/workers/remote_worker.hpp"
-#include "wire/gate/acceptor/log_limit.hpp"
 
 namespace hive::gateway {
 namespace {
-
-/// Only the worker can write to the task's own log, because it counts that log's bytes.
-void log_marker_warnings(const marker_resolver& resolver, const v1::TaskAssignment& assignment) {
-  thread_local gate::log_limit lines(10, std::chrono::seconds{10});
-  for (const std::string& warning : resolver.warnings()) {
-    if (!lines.allows(std::chrono::steady_clock::now())) return;
-    config::logger("gate")->warn("an HTTP worker gets an incomplete value task={}: {}",
-                                 to_string(task_id{assignment.task_id()}), warning);
-  }
-}
 
 /// Resolves one assignment on the pool's threads, and fetches the inputs that did not come with it.
 class resolution_job : public std::enable_shared_from_this<resolution_job> {
@@ -59,10 +43,7 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
 
   void follow(const marker_resolver::progress& next) {
     if (!next) return done_(next.failure());
-    if (!*next) {
-      log_marker_warnings(resolver_, *assignment_);
-      return done_(std::move(assignment_));
-    }
+    if (!*next) return done_(std::move(assignment_));
     const auto node = node_.lock();
     if (!node || owner_.expired()) return;
     v1::GetStepInputsRequest request = **next;
@@ -87,25 +68,24 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
   const callback done_;
 };
 
-bool must_resolve(const v1::TaskAssignment& stored, marker_choice choice) {
+bool must_resolve(const v1::TaskAssignment& stored, bool keeps_markers) {
   // A worker that replaces markers itself cannot tell them from what a template has inserted.
-  if (choice == marker_choice::worker) return stored.has_marker_lookalikes();
-  return choice == marker_choice::node && (stored.has_marker_lookalikes() || !stored.marker_offsets().empty());
+  return stored.has_marker_lookalikes() || (!keeps_markers && !stored.marker_offsets().empty());
 }
 
-/// Null unless this takes no time and succeeds without a warning.
+/// Null unless this takes no time and succeeds.
 std::shared_ptr<v1::TaskAssignment> resolve_at_once(const v1::TaskAssignment& stored) {
   if (stored.ByteSizeLong() > json_pool::small_bytes_max) return nullptr;
   auto copy = std::make_shared<v1::TaskAssignment>(stored);
   marker_resolver resolver{*copy, json_pool::small_bytes_max};
   const auto next = resolver.start();
-  return next && !*next && resolver.warnings().empty() ? copy : nullptr;
+  return next && !*next ? copy : nullptr;
 }
 
 }  // namespace
 
 const v1::TaskAssignment* remote_worker::prepare(const key& id, const v1::TaskAssignment& stored, work& taken) {
-  if (!must_resolve(stored, markers_.choice)) return &stored;
+  if (!must_resolve(stored, markers_.is_kept)) return &stored;
   auto resolved = resolved_ && resolving_ == id ? std::move(resolved_) : resolve_at_once(stored);
   if (!resolved) {
     unresolved_.push_back(id);

@@ -16,7 +16,6 @@
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "http_api/requests/problem.hpp"
-#include "http_api/workers/marker_choice.hpp"
 #include "http_api/workers/report_list.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -261,11 +260,12 @@ worker_routes::worker_routes(api& routes) : node_(routes.node()), pool_(routes.p
   const auto opening = [this](const api_call& call) {
     auto request = read_registration(call);
     if (!request) return refuse(call.exchange, request.failure());
-    const auto choice = marker_choice_of(call.request);
-    if (!choice) return refuse(call.exchange, choice.failure());
-    node_->connection().shared().post([this, request = std::move(*request), choice = *choice,
+    const std::string_view markers = call.request.header("Hive-Markers");
+    if (!markers.empty() && markers != "keep" && markers != "resolve")
+      return refuse(call.exchange, {errc::invalid_argument, "must be keep or resolve", "Hive-Markers"});
+    node_->connection().shared().post([this, request = std::move(*request), keeps_markers = markers == "keep",
                                        opener = session_owner{call.who},
-                                       exchange = call.exchange] { open(request, choice, opener, exchange); });
+                                       exchange = call.exchange] { open(request, keeps_markers, opener, exchange); });
   };
   routes.add("POST /sessions", opening, scopes::kept, "RegisterWorker");
   routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), scopes::kept, "ReportTasks");
@@ -318,7 +318,7 @@ void worker_routes::end_sessions(const std::string& name,
   for (const auto& worker : ended) worker->end();
 }
 
-void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice, const session_owner& opener,
+void worker_routes::open(v1::RegisterWorkerRequest request, bool keeps_markers, const session_owner& opener,
                          const http::exchange_ptr& exchange) {
   const std::string name = request.spec().name();
   // Whether this caller may replace the session of another one is for the node to say.
@@ -341,7 +341,8 @@ void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice
     by_name_.erase({name, id});
     workers_.erase(id);
   };
-  const auto worker = std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{choice, pool_});
+  const auto worker =
+      std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{keeps_markers, pool_});
   workers_.emplace(id, session{worker, opener});
   by_name_.emplace(name, id);
   worker->start([this, id, name, exchange](const result<v1::RegisterWorkerResponse>& reply) {

@@ -49,7 +49,7 @@ class worker_routes {
 
   /// Null if there is no such session, or this caller may not use it.
   [[nodiscard]] std::shared_ptr<remote_worker> find_session(const std::string& id, const session_owner& caller) const;
-  void open(v1::RegisterWorkerRequest request, marker_choice choice, const session_owner& opener,
+  void open(v1::RegisterWorkerRequest request, bool keeps_markers, const session_owner& opener,
             const http::exchange_ptr& exchange);
   /// Ends the sessions of this worker that `is_over` selects.
   void end_sessions(const std::string& name, const std::function<bool(const std::string& id, const session&)>& is_over);

@@ -233,25 +233,20 @@ def test_an_output_that_cannot_be_read_fails_the_function_that_takes_it(node, co
         plan.submit(client=node.client).result(SECONDS)
 
 
-def log_of(node, created, step):
-    steps = ask(node, "GET", f"/plans/{created.plan_id}?with_steps=true").json()["steps"]
-    (task_id,) = [one["task_id"] for one in steps if one["name"] == step.name]
-    return ask(node, "GET", f"/tasks/{task_id}/logs").content.decode()
-
-
-def test_an_http_worker_gets_the_last_line_of_a_truncated_stdout_with_a_warning(node):
+def test_an_http_worker_takes_a_truncated_stdout_only_with_a_value_that_says_so(node):
     worker, plan = HttpWorker(node), new_plan()
     cut = plan.step("cut", "process", {"argv": ["sh", "-c", "seq 999; echo all passed"], "output_bytes_max": 200})
-    quiet = [plan.call(pair, cut["stdout"], told) for told in (cut, cut["stdout_truncated"])]
-    quiet.append(plan.call(same, cut["exit_code"]))
-    plan.call(worker.take, [cut["stdout"], *quiet])
+    told = plan.call(worker.take, [cut["stdout"], cut["stdout_truncated"]])
+    plan.call(worker.take.with_options(needs=told), [cut["stdout"]])
     with running(node, "hive-worker", "--slots", 1):
         created = plan.submit(client=node.client)
         (assignment,) = worker.claim()
     assert assignment["spec"]["payload"][0].splitlines()[-1] == "all passed"
-    warning = "the output of the step 'cut' was truncated because it is longer than output_bytes_max"
-    assert [log_of(node, created, step) for step in quiet] == [""] * 3
-    eventually(lambda: f"task={assignment['task_id']}: {warning}" in node.log(), "the node logs the warning")
+    ended = {"task_id": assignment["task_id"], "attempt": 1, "completed": {}}
+    ask(node, "POST", worker.session + "/reports", {"reports": [ended]})
+    assert worker.claim(wait=1) == []
+    with pytest.raises(TaskFailedError, match="step 'cut' was truncated because it is longer than output_bytes_max"):
+        created.result(SECONDS)
 
 
 @pytest.mark.parametrize(("argv", "member"), [(["seq", "9"], "stdout"), (["printf", r"\351" * 99], "stdout_base64")])
