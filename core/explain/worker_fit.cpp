@@ -22,8 +22,7 @@ constexpr const char* scope_part = "a token or certificate whose scope includes 
 
 std::string version_part(const std::string& version) { return "version '" + version + "'"; }
 std::string level_part(std::uint32_t level) {
-  const std::string release = level >= persistent_journal_level ? "1.4.0" : "1.2.0";
-  return "journal level " + std::to_string(level) + " (an SDK of release " + release + " or later)";
+  return "journal level " + std::to_string(level) + " (an SDK of release 1.4.0 or later)";
 }
 
 std::string queue_part(const v1::Signature& signature) {

@@ -52,9 +52,7 @@ result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::stri
   if (!record) return no_such_tree(tree);
   if (record->has_parts() && !accepts_parts) {
     return error{errc::failed_precondition,
-                 "folder " + tree +
-                     " exceeds 10000 paths or 100 GiB, so it is listed in parts: read it with a client or worker of "
-                     "release 1.2.0 or later, or set accepts_parts",
+                 "folder " + tree + " exceeds 10000 paths or 100 GiB, so it is listed in parts: set accepts_parts",
                  "accepts_parts"};
   }
   v1::GetTreeResponse response;

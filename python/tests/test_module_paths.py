@@ -9,7 +9,6 @@ import pytest
 
 import hive_orchestration
 from hive_orchestration import TaskError
-from hive_orchestration.durable.links.saved import MalformedJournalError
 from hive_orchestration.reports.failures import failure_report
 from hive_orchestration.transport.retries import NotReachedError
 from hive_orchestration.values.codec import MissingAnnotationError
@@ -32,7 +31,6 @@ def test_a_program_loads_the_drivers_and_the_outbox_only_when_it_needs_them():
         (TaskError, "context.TaskError"),
         (MissingAnnotationError, "codec.MissingAnnotationError"),
         (NotReachedError, "retries.NotReachedError"),
-        (MalformedJournalError, "durable.saved.MalformedJournalError"),
     ],
 )
 def test_a_failure_report_has_the_released_name_of_its_exception(kind, name):

@@ -1,4 +1,4 @@
-"""The errors of replay() for a malformed journal. Their classes are those of release 1.1.0."""
+"""The errors of replay() for a malformed journal."""
 
 import json
 
@@ -34,29 +34,28 @@ def test_an_unreadable_file_is_named(tmp_path, content, error, cause):
 
 
 @pytest.mark.parametrize(
-    ("journal", "error", "cause"),
+    ("journal", "cause"),
     [
-        ({}, ValueError, "must be a list of journal entries"),
-        ({"journal": None}, AttributeError, "journal must be an object"),
-        ({"entries": [], "suspended_position": "1"}, ValueError, "suspended_position must be a number"),
-        ({"entries": [], "last_number": "1"}, ValueError, "last_number must be a number"),
-        ([{**ENTRY, "outcome": 1}], ValueError, "entries[0].outcome must be a string"),
-        ([ENTRY, 1], ValueError, "entries[1] must be an object"),
-        ([{"key": "a"}], TypeError, "entries[0].key must be an object"),
-        ([{"key": {"kind": "step", "name": "a"}}], KeyError, "entries[0].key.count must be a number"),
-        ([{**ENTRY, "number": "1"}], TypeError, "entries[0].number must be a number"),
-        ([{"key": KEY, "due_at": "soon"}], ValueError, "entries[0].due_at must be a time"),
-        ([{**ENTRY, "key": {**KEY, "kind": "approval"}}], KeyError, "entries[0].value must be an object"),
-        ([{**ENTRY, "content_type": "image/png", "value": {"base64": "a"}}], ValueError, "entries[0].value does not"),
+        ({}, "must be a list of journal entries"),
+        ({"journal": None}, "journal must be an object"),
+        ({"entries": [], "suspended_position": "1"}, "suspended_position must be a number"),
+        ({"entries": [], "last_number": "1"}, "last_number must be a number"),
+        ([{**ENTRY, "outcome": 1}], "entries[0].outcome must be a string"),
+        ([ENTRY, 1], "entries[1] must be an object"),
+        ([{"key": "a"}], "entries[0].key must be an object"),
+        ([{"key": {"kind": "step", "name": "a"}}], "entries[0].key.count must be a number"),
+        ([{**ENTRY, "number": "1"}], "entries[0].number must be a number"),
+        ([{"key": KEY, "due_at": "soon"}], "entries[0].due_at must be a time"),
+        ([{**ENTRY, "key": {**KEY, "kind": "approval"}}], "entries[0].value must be an object"),
+        ([{**ENTRY, "content_type": "image/png", "value": {"base64": "a"}}], "entries[0].value does not"),
     ],
 )
-def test_a_malformed_field_is_named(tmp_path, journal, error, cause):
+def test_a_malformed_field_is_named(tmp_path, journal, cause):
     path = tmp_path / "saved.json"
     path.write_text(json.dumps(journal))
     for saved, source in ((journal, "the journal"), (path, path)):
         with pytest.raises(InvalidArgumentError) as failure:
             replay(function, saved)
-        assert isinstance(failure.value, error)
         assert f"{source} is malformed" in str(failure.value)
         assert cause in str(failure.value)
 

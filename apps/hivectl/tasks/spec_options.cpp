@@ -107,7 +107,7 @@ void add_unique_options(CLI::App& to, create_task_options& options) {
 }
 
 void add_retry_options(field_options add) {
-  add.plain<std::uint32_t>("--max-attempts", "Maximum attempts, including the first (default 3)",
+  add.plain<std::uint32_t>("--max-attempts", "Maximum attempts, including the first (default 10; 3 for a command)",
                            [](TaskSpec& spec, std::uint32_t count) { spec.mutable_retry()->set_max_attempts(count); })
       ->check(CLI::Range(0, 1'000));
   add.duration("--backoff", "Delay before the first retry, such as 1s; doubles with each retry",

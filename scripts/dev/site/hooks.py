@@ -124,7 +124,7 @@ def search_settings(page: Any) -> dict[str, Any]:
     """The search covers the sections of the menu. Questions and general guides come first, and API names last."""
     if page.parent is None:
         return {"exclude": True}
-    if page.file.generated_by or page.file.src_uri.startswith(("reference/compatibility.md", "upgrade/1.")):
+    if page.file.generated_by or page.file.src_uri == "reference/compatibility.md":
         return {"boost": 0.5}
     if page.file.src_uri == "start/questions.md":
         return {"boost": 1.15}

@@ -46,7 +46,7 @@ class AppLink:
         return own
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Tokens are never pickled. Cache keys hash this form, so it must keep the number of edition 2028."""
+        """Tokens are never pickled. Cache keys hash this form, so it must keep the number 2028."""
         return AppLink, (self.name, self._url, None, 2028)
 
     def __deepcopy__(self, _memo: object) -> AppLink:

@@ -27,7 +27,6 @@ _STORED_MODULES = {
     "__mp_main__": "__main__",  # a spawned child imports the main script under this name
     "hive_orchestration.authoring.task_options": "hive_orchestration.task_options",
     "hive_orchestration.durable.links.local": "hive_orchestration.durable.local",
-    "hive_orchestration.durable.links.saved": "hive_orchestration.durable.saved",
     "hive_orchestration.transport.retries": "hive_orchestration.retries",
     "hive_orchestration.values.codec": "hive_orchestration.codec",
 }

@@ -35,10 +35,6 @@ _PAGE_FIELDS = {
 }
 
 
-class MalformedJournalError(InvalidArgumentError, KeyError, TypeError, AttributeError):
-    """A saved journal has a missing or mistyped field. The built-in bases are what release 1.1.0 raised for that."""
-
-
 def page_of(saved: Any) -> dict[str, Any]:
     """The JournalPage of a path, a parsed answer or a list of entries. Raises InvalidArgumentError, or as
     :func:`_read`."""
@@ -51,7 +47,7 @@ def page_of(saved: Any) -> dict[str, Any]:
     else:
         page = {**getattr(saved, "summary", {}), "entries": saved}
     if problem := next(_page_problems(page), ""):
-        raise MalformedJournalError(f"{source} is malformed: {problem}", field="journal", next_step=_ADVICE)
+        raise InvalidArgumentError(f"{source} is malformed: {problem}", field="journal", next_step=_ADVICE)
     if page.get("next_page_token"):
         raise InvalidArgumentError(f"{source} is only the first page", field="journal", next_step=_ADVICE)
     return {"entries": (), **page}
