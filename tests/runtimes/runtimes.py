@@ -79,6 +79,5 @@ RUNTIMES: dict[str, Runtime] = {
     "uvloop": Python(library="uvloop-path"),
     "sentry": Python(library="sentry-path"),
     "bun": JavaScript("bun-path", ("--bun", "--no-install")),
-    "deno-2.5": JavaScript("deno-2.5-path", ("run", "--allow-all")),
-    "deno-2.8": JavaScript("deno-2.8-path", ("run", "--allow-all")),
+    "deno": JavaScript("deno-path", ("run", "--allow-all")),
 }

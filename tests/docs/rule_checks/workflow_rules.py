@@ -4,7 +4,7 @@ from typing import Any
 
 from hive_orchestration import Context, Hive, current_context
 
-__all__ = ["Context", "app", "charge", "check", "look_up", "pay", "post", "release", "secret_url", "send_email"]
+__all__ = ["Context", "app", "charge", "check", "look_up", "pay", "release", "send_email"]
 
 app = Hive("rules")
 effects: list[str] = []
@@ -30,14 +30,6 @@ def charge(cents: int) -> int:
     return cents
 
 
-def post(url: str) -> int:
-    return len(url)
-
-
-def secret_url() -> str:
-    return "https://example.com/hooks/s3cr3t"
-
-
 def replayed(workflow: Any) -> Any:
     """The result of a run that is suspended once."""
     run = workflow.submit()
@@ -46,10 +38,10 @@ def replayed(workflow: Any) -> Any:
     return run.result()
 
 
-def shown(run: Any, text: str) -> list[bool]:
-    """For each entry of the finished run, whether its arguments show the text."""
+def digests(run: Any) -> list[str]:
+    """What a replay of the finished run would compare, for each entry."""
     run.result()
-    return [text in str(entry.get("arguments")) for entry in run.journal()]
+    return [entry.digest for entry in run.journal()]
 
 
 def check(page: dict[str, Any]) -> None:
@@ -60,7 +52,7 @@ def check(page: dict[str, Any]) -> None:
         replayed(page["hold"])
         assert effects.count("table") == 1 < effects.count("seat"), effects
         assert replayed(page["quote"]) == {"tea": 3}
-        assert shown(page["bill"].submit(1250), "1250") == [True, False]
-        assert shown(page["notify"].submit(), "s3cr3t") == [False, True]
+        low, high = (digests(page["bill"].submit(cents)) for cents in (1250, 9900))
+        assert [one != other for one, other in zip(low, high, strict=True)] == [True, False]
         page["settle"].submit("inv-17").result()
         assert effects[-2:] == ["pay inv-17#1", "pay#1"], effects
