@@ -136,7 +136,6 @@ def check_mixed_cluster(cluster: Cluster) -> None:
     (cluster.folder / "store").mkdir()
     found_on_arm(cluster)
     cluster.start_worker(cluster.old, "x86-worker")
-    cluster.edition_clients |= {cluster.old, cluster.new}
     start_python_worker(cluster, "old-python", ROOT, "functions.py", "app")  # rolling.finish() stops this one
     start_python_worker(cluster, "new-python", ROOT, "functions.py", "app")
     rolling.start_schedule(cluster)

@@ -28,6 +28,12 @@ def report(text: str) -> None:
     print(f"[{time.monotonic() - STARTED:4.0f} s] {text}", flush=True)
 
 
+def check(what: str, holds: object) -> None:
+    if not holds:
+        raise CheckError(f"not true: {what}")
+    report(what)
+
+
 class Cluster:
     def __init__(self, folder: pathlib.Path, old: pathlib.Path, new: pathlib.Path) -> None:
         self.folder = folder
@@ -39,7 +45,7 @@ class Cluster:
         self.http_addresses = {node: f"127.0.0.1:{reserve_port()}" for node in NODES}
         self.has_http_and_files = False  # set it before the nodes start
         self.settings: list[str] = []  # further ones for each member, such as "tasks.retention_ms=1000"
-        self.edition_clients: set[pathlib.Path] = set()  # whose hivectl submits plans of edition 2028
+        self.states_edition = False  # in the old hivectl's plans, which are old ones without that
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         self.environment |= {"HIVE_ENDPOINT": ",".join(self.endpoints.values()), "TMPDIR": str(folder)}
         self.environment["HIVE_URL"] = ",".join(f"http://{address}" for address in self.http_addresses.values())
@@ -92,7 +98,7 @@ class Cluster:
         if status != 0:
             raise CheckError(f"process {name} ended with status {status} after SIGTERM")
 
-    def expect_refusal(self, node: int, status: int) -> None:
+    def expect_exit(self, node: int, status: int) -> None:
         found = self.running[node].wait(PATIENCE_S)
         del self.running[node]
         if found != status:
@@ -138,13 +144,9 @@ class Cluster:
             time.sleep(0.1)
         return json.loads(done.stdout or "null")  # `file get` prints nothing
 
-    def plan_client(self, wanted: pathlib.Path) -> pathlib.Path:
-        """The release's hivectl stands in for today's while the cluster refuses edition 2028."""
-        return wanted if wanted in self.edition_clients else self.old
-
     def plan_file(self, name: str, text: str, client: pathlib.Path) -> str:
-        """Writes a plan in the edition that this client submits, and returns its path."""
-        edition = "edition: 2028\n" if client in self.edition_clients else ""
+        """Writes a plan for this client, and returns its path."""
+        edition = "edition: 2028\n" if self.states_edition and client == self.old else ""
         with tempfile.NamedTemporaryFile("w", dir=self.folder, prefix=name, suffix=".yaml", delete=False) as file:
             file.write(edition + text)
         return file.name

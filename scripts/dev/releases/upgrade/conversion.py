@@ -1,15 +1,16 @@
-"""Converts the data of a crashed cluster whose release has storage format 1.
+"""Converts the data of a crashed cluster.
 
-The old cluster is killed with a plan half done, with one follower behind, and with an entry in the leader's log that
-no majority has. The first starts of the new programs are killed, too.
+The old cluster is killed with an old plan half done, with one follower behind, and with an entry in the leader's log
+that no majority has. The first starts of the new programs are killed too, and so is their first leader.
 """
 
 import pathlib
 import tarfile
 import time
 
-from .cluster import NODES, CheckError, Cluster, report
+from .cluster import NODES, Cluster, check, report
 from .releases import Release
+from .rolling import status, wait_for_newest_rules
 
 FAILED_PRECONDITION = 14
 PLAN = """name: half
@@ -21,12 +22,6 @@ steps:
 
 def create(cluster: Cluster, key: str) -> str:
     return str(cluster.ask("task", "create", "--key", key, "--require", "later", "--", "echo", key)["task_id"])
-
-
-def check(what: str, holds: bool) -> None:
-    if not holds:
-        raise CheckError(f"not true: {what}")
-    report(what)
 
 
 def leave_data(cluster: Cluster) -> tuple[dict[str, str], str]:
@@ -65,20 +60,31 @@ def record_crashed_cluster(cluster: Cluster, target: pathlib.Path) -> None:
             archive.add(cluster.folder / f"data-{node}/data.mdb", f"data-{node}/data.mdb")
 
 
+def lose_first_leader(cluster: Cluster) -> None:
+    """The leader dies before the late member has its state, so that one meets another state than its own."""
+    *early, late = NODES
+    cluster.start(cluster.new, *early)
+    leader = status(cluster)["leader_id"]
+    cluster.kill(leader)
+    cluster.start(cluster.new, late)
+    report(f"node {leader} has led first and was killed, and node {status(cluster)['leader_id']} has taken over")
+    cluster.start(cluster.new, leader)
+
+
 def take_over(cluster: Cluster, tasks: dict[str, str], plan: str) -> None:
     for milliseconds in range(10, 400, 10):
         cluster.start(cluster.new, *NODES)
         time.sleep(milliseconds / 1000)
         cluster.kill()
     cluster.client = cluster.new
-    cluster.start(cluster.new, *NODES)
+    lose_first_leader(cluster)
+    wait_for_newest_rules(cluster)
     cluster.start_worker(cluster.new, "new-worker", "--capability", "later")
     check("every key still names its task", all(create(cluster, key) == task for key, task in tasks.items()))
     for task in [*tasks.values(), plan]:
         cluster.ask("task", "wait", task)
     report("all tasks and the plan completed")
-    array = ("task", "create", "--array", "1-500", "--wait", "--", "true")
-    cluster.wait_until("the newest rules apply", lambda: cluster.attempt(*array).returncode == 0)
+    cluster.ask("task", "create", "--array", "1-500", "--wait", "--", "true")  # members compare their states
     for node in NODES:
         cluster.ask("debug", "check", at=node)
         cluster.kill(node)
@@ -96,20 +102,32 @@ def restore_backup(cluster: Cluster, task: str) -> None:
     cluster.kill()
 
 
+def expect_refusal(cluster: Cluster, node: int) -> None:
+    """A member exits if it does not know the storage format. If it does not know the rules, it only logs that."""
+    cluster.start(cluster.old, node)
+    process = cluster.running.pop(node)
+    try:
+        cluster.wait_until(
+            f"the release refuses the folder of node {node}",
+            lambda: process.poll() == FAILED_PRECONDITION or "version that wrote the data" in cluster.log_of(node),
+            is_reported=False,
+        )
+    finally:
+        process.kill()
+        process.wait()
+
+
 def go_back(cluster: Cluster, key: str, task: str) -> None:
     cluster.start(cluster.new, 1)
     cluster.ask("health", "live", at=1)
     cluster.stop(1)
     for node, how in ((2, "killed"), (1, "stopped")):
-        cluster.start(cluster.old, node)
-        cluster.expect_refusal(node, FAILED_PRECONDITION)
+        expect_refusal(cluster, node)
         report(f"the release refuses the converted folder of a node that was {how}")
-    for node in NODES:
-        (cluster.folder / f"data-{node}").rename(cluster.folder / f"converted-{node}")
-        (cluster.folder / f"converted-{node}/format-1").rename(cluster.folder / f"data-{node}")
     cluster.client = cluster.old
-    cluster.start(cluster.old, *NODES)
-    check("the release runs again on the copies in format-1/", create(cluster, key) == task)
+    cluster.ask("restore", "old.backup", "--data-dir", "data-back")
+    cluster.start_hived(cluster.old, "back", cluster.endpoints[1])
+    check("the release runs again on its backup", create(cluster, key) == task)
 
 
 def convert_after_crash(cluster: Cluster, release: Release) -> None:
@@ -117,4 +135,4 @@ def convert_after_crash(cluster: Cluster, release: Release) -> None:
     tasks, plan = leave_data(cluster)
     take_over(cluster, tasks, plan)
     restore_backup(cluster, tasks["all-49"])
-    go_back(cluster, "most-49", tasks["most-49"])
+    go_back(cluster, "all-49", tasks["all-49"])

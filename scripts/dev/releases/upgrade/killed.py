@@ -97,8 +97,7 @@ def kill_under_load(cluster: Cluster, release: Release) -> list[Work]:
 def record_killed_cluster(cluster: Cluster, release: Release, target: pathlib.Path) -> None:
     """Saves data-1/ to data-3/, and acknowledged.txt, which has an id, a final state and a title in each line."""
     cluster.settings = LONGEST_RETENTION
-    if release.has_edition_2028:
-        cluster.edition_clients.add(cluster.old)
+    cluster.states_edition = release.has_edition_2028
     folders = [f"data-{node}" for node in NODES]
     for _ in range(TRIES):
         acknowledged = kill_under_load(cluster, release)

@@ -55,9 +55,12 @@ class Load:
         self.failure: Exception | None = None
         self._numbers = itertools.count()
         self._is_stopping = threading.Event()
-        self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(THREADS)]
+        self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
+        """May be called again after finish()."""
+        self._is_stopping.clear()
+        self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(THREADS)]
         for thread in self._threads:
             thread.start()
 
@@ -98,7 +101,6 @@ class Load:
         )
 
     def _submit(self, client: pathlib.Path, key: str, name: str) -> str:
-        client = self.cluster.plan_client(client)
         file = self.cluster.plan_file(name, PLANS[name], client)
         return str(self.cluster.ask("plan", "submit", "--key", key, file, client=client)["plan_id"])
 

@@ -13,7 +13,7 @@ class Release:
     version: str
     commit: str
     storage_format: int
-    rules_level: int  # 0: the release has no rules levels, and its nodes cannot share a cluster with later ones
+    rules_level: int  # 0: the release has no rules levels, schedules or expressions
 
     @property
     def has_journals_and_files(self) -> bool:

@@ -1,10 +1,11 @@
-"""Replaces the programs of a cluster node by node, under load."""
+"""Replaces the programs of the previous release node by node, under load. The other scenarios share its checks."""
 
 import collections
+import pathlib
 import time
 from typing import Any
 
-from .cluster import NODES, PATIENCE_S, CheckError, Cluster, report
+from .cluster import NODES, PATIENCE_S, CheckError, Cluster, check, report
 from .files import check_file_operations
 from .load import Load
 from .releases import ROOT, Release, export
@@ -12,6 +13,7 @@ from .suspended import SuspendedWork, start_python_worker
 from .workflows import HeldApp, HeldWorkflows
 
 COMPARISON_INTERVAL = 256  # members compare their states after every so many log entries
+SIGN_OF_CONVERSION = "the data are converted: this member serves once a majority runs this release"
 FINAL_STATES = {"completed", "failed", "canceled", "skipped"}
 SIGNS_OF_DIVERGENCE = ("the states of the members differ", "the state of this node is wrong", "please report it")
 
@@ -45,6 +47,15 @@ def wait_caught_up(cluster: Cluster, node: int) -> None:
     cluster.wait_until(f"node {node} has caught up", lambda: cluster.attempt(*read, at=node).returncode == 0)
 
 
+def wait_for_newest_rules(cluster: Cluster) -> None:
+    """Call once all nodes run today's programs."""
+    cluster.client = cluster.new
+    for node in NODES:
+        wait_caught_up(cluster, node)
+    level = max(member.get("rules_level_max", 0) for member in status(cluster)["members"])
+    cluster.wait_until(f"the rules have the newest level, {level}", lambda: status(cluster)["rules_level"] == level)
+
+
 def hand_over(cluster: Cluster, node: int) -> None:
     def leads() -> bool:
         cluster.attempt("cluster", "transfer", str(node))
@@ -66,6 +77,18 @@ def start_schedule(cluster: Cluster) -> None:
     cluster.ask("schedule", "create", "tick", "--every", "1s", "--", "true")
 
 
+def start_old_cluster(cluster: Cluster, release: Release) -> Load:
+    """Starts the release's nodes, its worker and a schedule. Returns a load that has not started."""
+    cluster.has_http_and_files = release.has_journals_and_files
+    (cluster.folder / "store").mkdir()
+    cluster.start(cluster.old, *NODES)
+    cluster.start_worker(cluster.old, "old-worker")
+    if release.rules_level:
+        cluster.wait_until("the old cluster is up", lambda: status(cluster)["rules_level"] == release.rules_level)
+        start_schedule(cluster)
+    return Load(cluster, [cluster.old], has_all_features=release.rules_level != 0)
+
+
 def suspend_work(cluster: Cluster, release: Release) -> SuspendedWork:
     """The release's package writes the first journals, as plain tasks."""
     export(release, ["python/src"], cluster.folder)
@@ -79,14 +102,7 @@ def suspend_work(cluster: Cluster, release: Release) -> SuspendedWork:
     return suspended
 
 
-def start_todays_programs(cluster: Cluster, load: Load) -> None:
-    """Today's plans and apps have edition 2028, so they need rules level 23. Both packages then share the functions."""
-    cluster.edition_clients.add(cluster.new)
-    if load.suspended:
-        start_python_worker(cluster, "new-python", ROOT, "functions.py", "app")
-
-
-def roll_mixed(cluster: Cluster, load: Load, release: Release) -> None:
+def roll(cluster: Cluster, load: Load, release: Release) -> None:
     """Old and new nodes share the log, and both kinds lead."""
     first, second, third = NODES
     for node in (first, second):
@@ -95,22 +111,10 @@ def roll_mixed(cluster: Cluster, load: Load, release: Release) -> None:
         for leader, situation in ((node, "a new node leads"), (third, "an old node leads")):
             hand_over(cluster, leader)
             run_load(cluster, load, situation)
-            if release.has_journals_and_files:
-                check_file_operations(cluster, situation)
+            check_file_operations(cluster, situation)
         if (level := status(cluster)["rules_level"]) != release.rules_level:
             raise CheckError(f"the rules have level {level} while an old node is a member")
     replace(cluster, third, is_killed=True)
-
-
-def roll_apart(cluster: Cluster, load: Load) -> None:
-    """Old and new nodes refuse each other, so the majority moves when the second node is replaced."""
-    leader = status(cluster)["leader_id"]
-    first, second = (node for node in NODES if node != leader)
-    replace(cluster, first)
-    run_load(cluster, load, f"node {first} is behind")
-    replace(cluster, second, is_killed=True)
-    replace(cluster, leader)
-    cluster.client = cluster.new
 
 
 def list_tasks(cluster: Cluster, at: int | None = None) -> list[dict[str, Any]]:
@@ -130,20 +134,21 @@ def check_members(cluster: Cluster, tasks: list[dict[str, Any]]) -> None:
     report(f"all members are consistent and have the same {len(tasks)} tasks")
 
 
-def check_old_backup(cluster: Cluster, listed_tasks: int) -> None:
-    file = str(cluster.folder / "by-old-hivectl.backup")
-    cluster.ask("backup", file, client=cluster.old)
+def check_backup(cluster: Cluster, client: pathlib.Path, listed_tasks: int) -> None:
+    file = str(cluster.folder / "upgraded.backup")
+    cluster.ask("backup", file, client=client)
     restored = cluster.ask("restore", file, "--data-dir", str(cluster.folder / "restored"), client=cluster.new)
     if restored["tasks"] < listed_tasks:
         raise CheckError(f"the backup has {restored['tasks']} tasks, but the cluster lists {listed_tasks}")
-    report("the release's hivectl has taken a backup of the new nodes, and it restores")
+    report("the oldest client has taken a backup of the new nodes, and it restores")
 
 
 def finish(cluster: Cluster, load: Load) -> None:
     load.finish()
     cluster.ask("schedule", "pause", "tick")
-    if load.suspended:
+    if "old-python" in cluster.running:
         cluster.stop("old-python")  # so today's package replays what the release's has recorded
+    if load.suspended:
         load.suspended.resume_all()
     cluster.wait_until(
         "all work has ended", lambda: all(task["status"]["state"] in FINAL_STATES for task in list_tasks(cluster))
@@ -159,47 +164,27 @@ def finish(cluster: Cluster, load: Load) -> None:
         raise CheckError(f"the schedule must fire, and at most once for each time: {times}")
     report(f"the schedule has fired {len(times)} times, never twice for one time")
     check_members(cluster, tasks)
-    check_old_backup(cluster, len(tasks))
+    check_backup(cluster, load.clients[0], len(tasks))
 
 
 def upgrade_under_load(cluster: Cluster, release: Release) -> None:
     report(f"rolling upgrade from {release.version}")
-    can_mix = release.rules_level != 0
-    cluster.has_http_and_files = release.has_journals_and_files
-    (cluster.folder / "store").mkdir()
-    cluster.start(cluster.old, *NODES)
-    cluster.start_worker(cluster.old, "old-worker")
-    if can_mix:
-        cluster.wait_until("the old cluster is up", lambda: status(cluster)["rules_level"] == release.rules_level)
-        cluster.start_worker(cluster.new, "new-worker")
-        start_schedule(cluster)
-    load = Load(cluster, [cluster.old, cluster.new] if can_mix else [cluster.old], has_all_features=can_mix)
-    if release.has_edition_2028:
-        cluster.edition_clients.add(cluster.old)
-    if release.has_journals_and_files:
-        load.suspended = suspend_work(cluster, release)
-    if release.has_edition_2028:
-        start_todays_programs(cluster, load)
-    workflows = HeldWorkflows(cluster) if release.has_workflows else None
-    app = HeldApp(cluster, release) if release.has_apps else None
+    cluster.states_edition = True
+    load = start_old_cluster(cluster, release)
+    load.clients.append(cluster.new)
+    load.suspended = suspend_work(cluster, release)
+    cluster.start_worker(cluster.new, "new-worker")
+    start_python_worker(cluster, "new-python", ROOT, "functions.py", "app")
+    held: dict[str, HeldWorkflows | HeldApp] = {
+        "old-workflows": HeldWorkflows(cluster),
+        "old-app": HeldApp(cluster, release),
+    }
     load.start()
     try:
         run_load(cluster, load, "all nodes are old")
-        if can_mix:
-            roll_mixed(cluster, load, release)
-        else:
-            roll_apart(cluster, load)
-        cluster.client = cluster.new
-        for node in NODES:
-            wait_caught_up(cluster, node)
-        level = max(member.get("rules_level_max", 0) for member in status(cluster)["members"])
-        cluster.wait_until(f"the rules have the newest level, {level}", lambda: status(cluster)["rules_level"] == level)
-        if not release.has_edition_2028:
-            start_todays_programs(cluster, load)
-        if not can_mix:
-            cluster.start_worker(cluster.new, "new-worker")
-            start_schedule(cluster)
-            load.clients = [cluster.old, cluster.new]
+        roll(cluster, load, release)
+        wait_for_newest_rules(cluster)
+        check("no member was converted", not any(SIGN_OF_CONVERSION in cluster.log_of(node) for node in NODES))
         cluster.wait_until(
             "the new worker offers its resources",
             lambda: any(worker["spec"].get("resources") for worker in cluster.ask("worker", "list")["workers"]),
@@ -207,9 +192,9 @@ def upgrade_under_load(cluster: Cluster, release: Release) -> None:
         run_load(cluster, load, "all nodes are new")
         hand_over(cluster, status(cluster)["leader_id"] % len(NODES) + 1)
         run_load(cluster, load, "all nodes are new")
-        for held in (workflows, app):
-            if held:
-                held.finish()
+        for worker, runs in held.items():
+            cluster.stop(worker)
+            runs.finish()
         finish(cluster, load)
     finally:
         load.cancel()

@@ -9,7 +9,8 @@ import pathlib
 
 from .cluster import NODES, CheckError, Cluster, report
 from .releases import Release
-from .rolling import hand_over, list_tasks, status, wait_caught_up
+from .restart import check_converted, release_old_plans
+from .rolling import wait_caught_up
 
 STUCK_RELEASE = "1.1.0"
 SIGN_OF_FAULT = "has no listing"
@@ -48,47 +49,17 @@ def record_stuck_folders(cluster: Cluster, target: pathlib.Path) -> None:
     cluster.pack(target, "store", *(f"data-{node}" for node in (ALONE, *NODES)))
 
 
-def check_serves(cluster: Cluster, situation: str) -> None:
-    """A delayed task needs writes, timers and dispatch."""
-    task = cluster.ask("task", "create", "--delay", "100ms", "--", "true")["task_id"]
-    cluster.ask("task", "wait", task)
-    report(f"{situation}: a delayed task has run")
-
-
-def check_same_verdict(cluster: Cluster) -> None:
-    """Every member must have set the same timer aside, and have the same tasks."""
-    found = []
-    for node in NODES:
-        wait_caught_up(cluster, node)
-        violations = json.loads(cluster.attempt("debug", "check", at=node).stdout)["violations"]
-        timers = [one.split(":")[0] for one in violations if "failed_timer" in one]
-        found.append((timers, list_tasks(cluster, node)))
-    if len(found[0][0]) != 1 or any(one != found[0] for one in found):
-        raise CheckError(f"the members differ, or have not set one timer aside: {found}")
-    report(f"old and new members have set aside {found[0][0][0]}")
-
-
 def upgrade_stuck_cluster(cluster: Cluster, release: Release) -> None:
     report(f"upgrade of a cluster that {release.version} has left stuck")
     plan = get_members_stuck(cluster)
-    first, second, old = NODES
-    for node in (first, second):
-        cluster.kill(node)
-        cluster.start(cluster.new, node)
-    cluster.client = cluster.new
+    cluster.kill()
+    cluster.start(cluster.new, *NODES)
+    check_converted(cluster)
+    release_old_plans(cluster, [])
     cluster.start_worker(cluster.new, "new-worker")
-    check_serves(cluster, "one member runs the release")
-    wait_caught_up(cluster, old)
-    if (level := status(cluster)["rules_level"]) != release.rules_level:
-        raise CheckError(f"the rules have level {level} while an old node is a member")
-    if "internal error" not in cluster.ask("task", "explain", plan)["summary"]:
-        raise CheckError("explain does not say that the plan's timer was set aside")
-    hand_over(cluster, old)
-    check_serves(cluster, "the old member leads")
-    check_same_verdict(cluster)
-
-    cluster.kill(old)
-    cluster.start(cluster.new, old)
+    delayed = cluster.ask("task", "create", "--delay", "100ms", "--", "true")["task_id"]
+    cluster.ask("task", "wait", delayed)
+    report("a delayed task has run, which needs writes, timers and dispatch")
     cluster.wait_until("the plan has failed", lambda: cluster.ask("task", "get", plan)["status"]["state"] == "failed")
     if "outputs.model" not in (told := cluster.ask("task", "explain", plan)["summary"]):
         raise CheckError(f"the plan's failure does not name the output: {told}")

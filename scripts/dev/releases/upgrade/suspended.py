@@ -66,7 +66,6 @@ class SuspendedWork:
     def start_plan(self, client: pathlib.Path, key: str) -> str:
         (self.cluster.folder / key).write_bytes(os.urandom(100_000))
         file = self.cluster.ask("file", "put", key, client=client)
-        client = self.cluster.plan_client(client)
         gated = self.cluster.plan_file("gated", (WORKLOAD / "gated.yaml").read_text(encoding="utf-8"), client)
         arguments = ("-p", f"text={key}", "-p", f"attachment={json.dumps(file)}", gated)
         plan = Plan(
@@ -82,6 +81,9 @@ class SuspendedWork:
             self._wait_suspended(function)
         self._held += self._waiting
         self._waiting.clear()
+
+    def waiting_plans(self) -> list[str]:
+        return [work.plan_id for work in [*self._held, *self._waiting] if isinstance(work, Plan)]
 
     def resume_older(self, client: pathlib.Path) -> None:
         """Resumes all but the newest few, so that work waits across the replacement of a node."""

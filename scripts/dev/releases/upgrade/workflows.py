@@ -33,8 +33,8 @@ class HeldWorkflows:
         self._cluster.ask("task", "signal", "--idempotency-key", "once", task, "go", '"go"')
 
     def finish(self) -> None:
+        """Call once the worker `old-workflows` has stopped."""
         cluster = self._cluster
-        cluster.stop("old-workflows")
         (cluster.folder / "fixed-python").touch()
         start_python_worker(cluster, "new-workflows", ROOT, "workflows.py", "app")
         cluster.ask("task", "retry", "--parked")
@@ -65,9 +65,8 @@ class HeldApp:
         return str(created["task_id"])
 
     def finish(self) -> None:
-        """Has today's package reply to the ask, and undo the order."""
+        """Has today's package reply to the ask, and undo the order. Call once the worker `old-app` has stopped."""
         cluster = self._cluster
-        cluster.stop("old-app")
         start_python_worker(cluster, "new-app", ROOT, "app.py", "2028")
         (stock,) = cluster.ask("task", "list", "--type", "python.stock")["tasks"]
         cluster.ask("task", "signal", "--idempotency-key", "once", stock["id"], "confirm")
