@@ -133,7 +133,7 @@ v1::Unique unique_of(const unique_options& given, const declared& called) {
   v1::Unique unique;
   // Anybody can signal a workflow by its key, so that key must stay as its senders know it.
   unique.set_key(called.is_workflow ? given.key : short_key(called.type + (":" + given.key)));
-  unique.set_is_type_checked(called.is_workflow);
+  if (called.is_workflow) unique.set_is_type_checked(true);
   unique.set_lasting(spans.at(static_cast<std::size_t>(given.lasting)));
   unique.set_on_conflict(conflicts.at(static_cast<std::size_t>(given.on_conflict)));
   unique.set_is_serial(given.lasting == unique_options::span::waiting);
