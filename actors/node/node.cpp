@@ -106,6 +106,14 @@ std::vector<v1::Worker> add_worker_health(const service_context& context, v1::St
   }
 }
 
+core::conversion_notice conversion_notice_of(const service_context& context) {
+  try {
+    return core::read_conversion_notice(*context.store->read());
+  } catch (const core::table_error&) {
+    return {};  // a damaged node must still answer
+  }
+}
+
 void add_notices(const service_context& context, const persistence::storage_figures& figures,
                  v1::StatusResponse& status) {
   const auto damage = context.store->damage();
@@ -119,7 +127,7 @@ void add_notices(const service_context& context, const persistence::storage_figu
   notice_facts facts{damage ? damage->message : "", figures.file_bytes, two_databases_bytes(figures),
                      context.copy_ended_unix_ms,    find_largest_work,  add_worker_health(context, status)};
   if (const auto health = context.health.lock()) facts.health = health->signs();
-  if (!damage) facts.conversion = core::read_conversion_notice(*context.store->read());
+  facts.conversion = conversion_notice_of(context);
   facts.has_lost_file = persistence::is_lost_file(damage);
   facts.is_overwritten = persistence::is_overwritten(damage);
   const auto cluster = context.cluster ? context.cluster->status() : v1::ClusterStatusResponse{};

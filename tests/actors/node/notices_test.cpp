@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/actors/fixture.hpp"
+
 namespace hive {
 namespace {
 
@@ -104,6 +106,20 @@ TEST_CASE_METHOD(notices_fixture, "what a conversion has to say is shown for a d
   CHECK(first_text() == facts.conversion.text);
   --facts.conversion.time_unix_ms;
   CHECK(shown().empty());
+}
+
+TEST_CASE("a node's status has the notice that its conversion has stored") {
+  test::node_fixture node;
+  const auto change = node.store.write();
+  core::put_conversion_notice(*change, {node.now_unix_ms(), "Tasks may run again."});
+  REQUIRE(change->commit());
+  node.start();
+  const auto status =
+      node.ask<v1::StatusResponse>(caf::actor_cast<caf::actor>(node.runtime->front()), v1::StatusRequest{});
+  REQUIRE(status);
+  const auto notice = std::ranges::find(status->notices(), "upgrade", [](const auto& one) { return one.kind(); });
+  REQUIRE(notice != status->notices().end());
+  CHECK(notice->text() == "Tasks may run again.");
 }
 
 TEST_CASE_METHOD(notices_fixture, "a backup ends the notices about a missing backup and an ended copy") {
