@@ -6,6 +6,7 @@
 
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
+#include "persistence/lmdb/lmdb_file.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/replication/lone_node.hpp"
@@ -153,10 +154,12 @@ TEST_CASE("a damaged log is found when it is loaded") {
 TEST_CASE("a storage from before replication gets the log's tables when it is opened") {
   const temporary_folder folder;
   {
-    auto opened = open_store(folder.path() / "s");
-    auto transaction = opened->write();
-    transaction->put(table::meta, "next_task", "12345678");
-    REQUIRE(transaction->commit());
+    // A store would add checksums, and so raise the format to one that always has all tables.
+    std::filesystem::create_directory(folder.path() / "s");
+    const auto file = hive::persistence::lmdb_file::open(options_for(folder.path() / "s")).value();
+    hive::persistence::lmdb_write_transaction older{file->context()};
+    older.put(table::meta, "next_task", "12345678");
+    REQUIRE(older.commit());
   }
   MDB_env* env = nullptr;
   REQUIRE(::mdb_env_create(&env) == 0);
