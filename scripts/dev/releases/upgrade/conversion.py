@@ -109,7 +109,7 @@ def expect_refusal(cluster: Cluster, node: int) -> None:
     try:
         cluster.wait_until(
             f"the release refuses the folder of node {node}",
-            lambda: process.poll() == FAILED_PRECONDITION or "version that wrote the data" in cluster.log_of(node),
+            lambda: process.poll() == FAILED_PRECONDITION or "use the version that" in cluster.log_of(node),
             is_reported=False,
         )
     finally:
