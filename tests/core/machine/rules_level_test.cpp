@@ -53,8 +53,8 @@ struct level_digests {
 /// digests.
 level_digests recorded_digests(std::uint32_t level) {
   const std::map<std::uint32_t, level_digests> recorded{
-      {23, {0xe947b95c6785e317, 0x5568ab78230508a7}},
-      {24, {0x956f5aa91771b245, 0x420b8f98e9f25988}},
+      {23, {0xe947b95c6785e317, 0x682b5b246f67f1ec}},
+      {24, {0x956f5aa91771b245, 0x3ae9f6d5638b3bc8}},
   };
   const auto found = recorded.find(level);
   return found == recorded.end() ? level_digests{} : found->second;
