@@ -76,7 +76,8 @@ TEST_CASE("a command whose rule throws is refused, and the machine goes on like 
       const auto command = generator.next();
       model.apply(command);
       breaking_tables breaking{struck_tables};
-      if (random.is_one_in(2)) breaking.break_at(1 + random.below(random.is_one_in(2) ? 4 : 24));
+      // A tick sets aside the timer that it broke at: see below.
+      if (!command.has_tick() && random.is_one_in(2)) breaking.break_at(1 + random.below(random.is_one_in(2) ? 4 : 24));
       v1::Outcome found = struck.apply(command, breaking, struck_out);
       if (struck.failed_at()) {
         REQUIRE(found.status().code() == v1::ERROR_CODE_INTERNAL);

@@ -7,6 +7,7 @@
 #include <catch2/catch.hpp>
 #include <functional>
 #include <memory>
+#include <regex>
 #include <set>
 
 #include "core/checker/check.hpp"
@@ -93,6 +94,13 @@ struct rewording {
   std::set<std::string> fields;
 };
 
+/// Rules level 23 stores these without a mark, so other words need a feature. All but the first are an item's
+/// `output_error`, which expressions can copy. Add no more.
+constexpr std::string_view unmarked_texts =
+    "an external input changed or could not be checked while the plan ran: /data/ref\n"
+    "the output of item n0 cannot be read: invalid JSON at byte 2: unexpected text after the value\n"
+    "is not UTF-8; encode it as text, or pass the data as a file\n";
+
 /// Collects the texts that count in the digest although no command brought them.
 struct text_tracing {
   std::string operator()(table where, std::string_view key, std::string_view row) {
@@ -108,19 +116,21 @@ struct text_tracing {
     return std::string{row};
   }
 
-  /// The message of task.recorded, such as "step work#2 completed". Programs read it, so its form never changes.
-  static bool is_entry_summary(std::string_view text) {
-    const auto is_kind = [&](const char* kind) { return text.starts_with(kind); };
-    const auto is_outcome = [&](const char* outcome) { return text.ends_with(outcome); };
-    return std::ranges::count(text, ' ') == 2 &&
-           std::ranges::any_of(std::array{"step ", "sleep ", "approval ", "signal ", "call "}, is_kind) &&
-           std::ranges::any_of(std::array{" open", " completed", " failed", " timed_out", " canceled"}, is_outcome);
+  /// The message of task.recorded, such as "step work#2 completed", and the names of entries and signals in other
+  /// messages, such as "step undo: no route" and "go: 1, stop: 2". Their form never changes.
+  static bool is_entry_summary(const std::string& text) {
+    static const std::regex form{R"((step|sleep|approval|signal|call|ask) [\w.:]+(#\d+)?)"
+                                 R"((: no route| (open|completed|failed|timed_out|canceled|withdrawn))?)"
+                                 R"(|\w+: \d+(, \w+: \d+)*)"};
+    return text.size() < 100 && text.contains(' ') && std::regex_match(text, form);
   }
-
   /// Fields that hive fills with names, hashes or numbers, which never change.
   static bool is_identifier(const FieldDescriptor& field) {
     static const std::set<std::string> names{"name", "code", "type", "by", "created_by", "revision", "command"};
-    static const std::set<std::string> computed{"hive.v1.CacheStatus.key", "hive.v1.ResourceShare.amount"};
+    static const std::set<std::string> computed{
+        "hive.v1.CacheStatus.key",          "hive.v1.ResourceShare.amount",    "hive.v1.FingerprintList.digest",
+        "hive.v1.FirstFailure.error_group", "hive.v1.PastAttempt.error_group", "hive.v1.SignalOrigin.idempotency_key",
+        "hive.v1.TaskEvent.question_id"};
     return names.contains(field.name()) || computed.contains(field.full_name());
   }
   /// Two words in a row, such as "ker was". This needs no schema, so it covers every table.
@@ -131,6 +141,8 @@ struct text_tracing {
       const bool is_creator = phrase.starts_with("ule ");    // "schedule NAME"
       const bool is_filled_in = phrase.starts_with("tle ");  // the grammar's "title ${{ VALUE }}"
       if (std::count_if(phrase.begin(), phrase.end(), is_letter) < 6 || is_creator || is_filled_in) continue;
+      if (phrase == "run tas") continue;                                // the sender "run task-ID"
+      if (where == table::sender_key && phrase == "oon req") continue;  // a signal's name, and then its value
       // Without the last letter, which may be the tag of the next field.
       if (commands.find(phrase.substr(0, 6)) == std::string::npos)
         strays.insert(std::string{table_names.at(static_cast<std::size_t>(where))} + ": " + std::string{phrase});
@@ -287,7 +299,7 @@ TEST_CASE("every text in the digest came from a command") {
   for (std::uint64_t seed = 1; seed <= worded_histories; ++seed) {
     test::generated_history history{grammar, seed};
     history.apply(test::raise_command(rules_level_max));
-    traced.commands.clear();
+    traced.commands = unmarked_texts;
     filtered_tables tables{history.tables(), std::ref(traced)};
     machine member;
     REQUIRE(member.load(tables));
