@@ -81,8 +81,7 @@ shortened(work_integration HIVE_POWER_CUTS=3 "completed twice over power cuts")
 # Compatibility with earlier releases.
 long_in_ci(core_tests "every command and every expression error" "write at each level what they always did")
 set_matching(core_tests "the rules of each level do what" LABELS compatibility)
-long_in_ci(core_tests "level 20 leases the same tasks as rules")
-long_in_ci(sub_plan_tests "a tree that has grown at level 20")
+long_in_ci(core_tests "offers lease the same tasks as rules")
 long_in_ci(replication_tests "converted members agree")
 long_in_ci(recorded_tests "at different points of the log" "whichever member leads" "killed cluster of release"
            "its first leader dies" "loses its power at any write of the conversion" "wherever it ends")
