@@ -247,8 +247,6 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
                      apps::input_watch& inputs) {
   auto payload = executor::parse_process_payload(task.payload(), task.spec().content_type());
   if (!payload) return start_failure(payload.failure());
-  if (auto refusal = settings.gpus.find_refusal(task.resources(), task.spec()))
-    return task_returned{*std::move(refusal)};
   if (auto conflict = settings.lingering->find_conflict(task.resources()))
     return task_returned{*std::move(conflict), /*must_rest=*/true};
   if (auto failure = inputs.check_paths()) return *std::move(failure);

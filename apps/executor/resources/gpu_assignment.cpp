@@ -40,14 +40,6 @@ result<std::string> cuda_index_of(const gpu_list& gpus, const std::string& item)
   return std::to_string(matches[0]);
 }
 
-bool asks_for_all_gpus(const v1::TaskSpec& task) {
-  const auto has_all = [](const auto& request) {
-    return std::ranges::any_of(
-        request.resources(), [](const v1::Label& amount) { return amount.key() == "gpus" && amount.value() == "all"; });
-  };
-  return has_all(task) || std::ranges::any_of(task.resource_variants(), has_all);
-}
-
 }  // namespace
 
 result<gpu_assignment> gpu_assignment::create(const machine_gpus& machine, const std::string& pool,
@@ -58,7 +50,7 @@ result<gpu_assignment> gpu_assignment::create(const machine_gpus& machine, const
   const bool is_list = pool.find('[') != std::string::npos;  // otherwise a number is an amount
   for (const std::string_view word : split_words(pool, "[], ")) {
     const std::string item{word};
-    if (is_mig_slice(item) && !options.combines_mig_slices) made.lone_slices_.push_back(item);
+    if (is_mig_slice(item) && !options.combines_mig_slices) made.has_lone_slices_ = true;
     const bool is_device = item.starts_with("GPU-") || is_mig_slice(item) || (is_number(item) && is_list);
     if (!options.uses_cuda_indexes || !is_device || made.amd_device_of(item)) continue;
     const auto index = cuda_index_of(machine.nvidia, item);
@@ -97,21 +89,6 @@ std::vector<std::pair<std::string, std::string>> gpu_assignment::variables(const
   }
   if (!nvidia.empty()) made.emplace_back("CUDA_DEVICE_ORDER", "PCI_BUS_ID");
   return made;
-}
-
-std::optional<std::string> gpu_assignment::find_refusal(const v1::ResourceGrant& grant,
-                                                        const v1::TaskSpec& task) const {
-  for (const v1::ResourceShare& share : grant.shares()) {
-    if (share.name() != "gpus" || share.items_size() < 2) continue;
-    const auto is_granted = [&share](const std::string& slice) {
-      return std::ranges::find(share.items(), slice) != share.items().end();
-    };
-    if (std::ranges::none_of(lone_slices_, is_granted)) continue;
-    if (asks_for_all_gpus(task) && std::ranges::all_of(lone_slices_, is_granted)) continue;
-    return "the task needs " + std::to_string(share.items_size()) +
-           " whole GPUs, but was assigned a MIG slice; to allow that, start the worker with --combine-mig-slices";
-  }
-  return std::nullopt;
 }
 
 }  // namespace hive::executor

@@ -27,15 +27,13 @@ class gpu_assignment {
   /// The environment variables that show a process these items, and hide all other GPUs.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> variables(const v1::ResourceShare& share) const;
   /// Whether the worker declares worker_feature::lone_mig_slices.
-  [[nodiscard]] bool has_lone_slices() const { return !lone_slices_.empty(); }
-  /// Why the task must go back to the node: a process could not use all the GPUs of its grant.
-  [[nodiscard]] std::optional<std::string> find_refusal(const v1::ResourceGrant& grant, const v1::TaskSpec& task) const;
+  [[nodiscard]] bool has_lone_slices() const { return has_lone_slices_; }
 
  private:
   [[nodiscard]] std::optional<std::string> amd_device_of(const std::string& item) const;
 
   std::map<std::string, std::string> indexes_;  // by UUID
-  std::vector<std::string> lone_slices_;        // the MIG slices that a task can only get alone
+  bool has_lone_slices_ = false;                // it has MIG slices that a task can only get alone
   bool has_nvidia_ = false;
   bool is_amd_implied_ = false;  // items without the prefix are AMD's too
 };

@@ -4,11 +4,9 @@ apps/executor/resources/gpu_assignment.cpp does the same.
 """
 
 import re
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from ..errors import InvalidArgumentError
-from . import shares_of
 from .gpus import AMD_PREFIX, LOST, MachineGpus, is_mig_slice
 
 _CUDA_NAME = re.compile(r"\d+|(GPU|MIG)-.*")
@@ -23,14 +21,14 @@ class GpuAssignment:
         items = re.findall(r"[^][, ]+", pool) if "[" in pool else []  # an amount has no items
         self._has_nvidia = machine.has_nvidia
         self._is_amd_implied = machine.has_amd and not machine.has_nvidia and AMD_PREFIX not in pool
-        self._lone_slices = set() if combine_mig_slices else set(filter(is_mig_slice, items))
+        self._has_lone_slices = not combine_mig_slices and any(map(is_mig_slice, items))
         nvidia = [item for item in items if _CUDA_NAME.fullmatch(item) and not self._is_amd(item)]
         self._indexes = {item: _cuda_index_of(machine.nvidia, item) for item in nvidia if cuda_indexes}
 
     @property
     def features(self) -> list[str]:
         """The worker features that these GPUs need."""
-        return ["lone_mig_slices"] if self._lone_slices else []
+        return ["lone_mig_slices"] if self._has_lone_slices else []
 
     def variables(self, items: Sequence[str]) -> dict[str, str]:
         """The environment variables that show a process these items, and hide all other GPUs."""
@@ -47,27 +45,8 @@ class GpuAssignment:
             variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID"
         return variables
 
-    def find_refusal(self, assignment: Mapping[str, Any]) -> str:
-        """Why the task must go back to the node: a process could not use all its GPUs. Empty if it may run.
-
-        Below rules level 21, the node makes such assignments.
-        """
-        share = shares_of(assignment).get("gpus") if self._lone_slices else None
-        if share is None or len(share.items) == 1 or self._lone_slices.isdisjoint(share.items):
-            return ""
-        if _asks_for_all_gpus(assignment["spec"]) and self._lone_slices.issubset(share.items):
-            return ""
-        return (
-            f"the task needs {len(share.items)} whole GPUs, but was assigned a MIG slice; "
-            "to allow that, start the worker with --combine-mig-slices"
-        )
-
     def _is_amd(self, item: str) -> bool:
         return item.startswith(AMD_PREFIX) or (self._is_amd_implied and _ROCM_NAME.fullmatch(item) is not None)
-
-
-def _asks_for_all_gpus(spec: Mapping[str, Any]) -> bool:
-    return any(one.get("resources", {}).get("gpus") == "all" for one in (spec, *spec.get("resource_variants", ())))
 
 
 def _cuda_index_of(gpus: list[list[str]], item: str) -> str:

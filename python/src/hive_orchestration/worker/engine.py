@@ -432,8 +432,6 @@ class Engine:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
             elif conflict := module_conflict(self._functions, assignment["spec"]):
                 self._ended(run, run.misplaced(conflict))
-            elif run.has_grant and (refusal := self._gpus.find_refusal(assignment)):
-                self._ended(run, Report("returned", {"why": refusal}))
             elif assignment.get("must_confirm_start"):
                 self._outbox.put(run, "confirm", _STARTED.encode(run.name))
             else:
