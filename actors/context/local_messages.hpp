@@ -149,6 +149,9 @@ struct peer_trouble {
   bool is_gone = false;  // it was up, and nobody listens there any more
 };
 
+/// Stands for a peer's refusal of this node's rules level, which older releases word from their own side.
+inline const std::string other_rules_trouble = "it runs a release with other rules; upgrade the older one";
+
 using ledger_actor =
     caf::typed_actor<caf::replies_to<ledger_request_ptr>::with<ledger_reply_ptr>, caf::reacts_to<flush_batch>,
                      caf::reacts_to<flush_effects>, caf::reacts_to<session_closed>, caf::reacts_to<ledger_sinks_ptr>>;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/context/local_messages.hpp"
 #include "base/duration.hpp"
 #include "base/ids.hpp"
 #include "core/explain/hung_attempts.hpp"
@@ -228,7 +229,9 @@ class notice_list {
                                 node +
                                     " needs a snapshot, which does not fit on its disk. Give it room, or replace it if "
                                     "its disk can hold one database.");
-    if (!member.is_linked()) {
+    if (member.trouble() == other_rules_trouble) {
+      add("member", urgent, node + " is unreachable: " + other_rules_trouble + ".", "hivectl cluster status");
+    } else if (!member.is_linked()) {
       add("member", member.role() == v1::MEMBER_ROLE_VOTER,
           node + " is unreachable. Start it, or check the network to " + member.endpoint() + ".",
           "hivectl cluster status");

@@ -40,13 +40,15 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
     return error{errc::invalid_argument, "the peer's node id is 0 or the same as this node's", "node_id"};
   if (std::max(request.rules_level(), request.rules_level_max()) < needed_rules())
     return error{errc::failed_precondition,
-                 "its version " + version + " does not support rules level " + std::to_string(needed_rules()) +
-                     ", which this node uses: upgrade it",
+                 "node " + std::to_string(request.node_id()) + " has version " + version +
+                     ", which does not support rules level " + std::to_string(needed_rules()) + " of node " +
+                     std::to_string(cluster.node_id) + ": upgrade it",
                  "rules_level"};
   if (request.rules_level() > core::rules_level_max)
     return error{errc::failed_precondition,
-                 "its log uses rules level " + std::to_string(request.rules_level()) + ", which this node's version " +
-                     context->version + " does not support: upgrade this node",
+                 "node " + std::to_string(cluster.node_id) + " has version " + context->version +
+                     ", which does not support rules level " + std::to_string(request.rules_level()) + " of node " +
+                     std::to_string(request.node_id()) + ": upgrade it",
                  "rules_level"};
   if (request.standing().folder() == 0) return error{errc::invalid_argument, "is missing", "standing.folder"};
   if (standing.has_own_work)
@@ -294,7 +296,8 @@ void replicator_state::on_down(peer_down down) {
 }
 
 void replicator_state::on_trouble(const peer_trouble& told) {
-  if (troubles.contains(told.node_id) || troubles.size() < greeters_max) troubles[told.node_id] = told.why;
+  if (troubles.contains(told.node_id) || troubles.size() < greeters_max)
+    troubles[told.node_id] = told.field == "rules_level" ? other_rules_trouble : told.why;
   if (told.field == replication::older_folder_field)
     in_next_cycle([this, told] { driver->note_refusal({told.node_id}, told.why); });
   if (told.is_gone) in_next_cycle([this, told] { driver->suspect({told.node_id}); });
