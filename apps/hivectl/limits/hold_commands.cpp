@@ -46,7 +46,7 @@ int list_holds(session& context, client& connection) {
       [](auto& page) { return page.mutable_holds(); });
   if (!all) return fail(context, all.failure());
   if (!context.out.is_table()) return print_data(context, all->holds());
-  table rows{{"NAME", "SINCE", "BY", "REASON"}, {}};
+  table rows{.headers = {"NAME", "SINCE", "BY", "REASON"}, .rows = {}, .ends_with_message = true};
   for (const v1::Hold& hold : all->holds())
     rows.rows.push_back({hold.name(), short_time(hold.created_unix_ms()), text_or_dash(hold.created_by()),
                          text_or_dash(hold.reason())});

@@ -133,7 +133,8 @@ void output::print(const table& rows) const {
   const auto print_row = [&](const std::vector<std::string>& row, bool is_header) {
     std::string line;
     for (std::size_t i = 0; i < widths.size(); ++i) {
-      const std::string cell = cell_text(row[i]);
+      const bool is_whole = rows.ends_with_message && i + 1 == widths.size();
+      const std::string cell = is_whole ? one_line(row[i]) : cell_text(row[i]);
       const bool is_state = !is_header && rows.headers[i] == "STATE";
       line += is_state ? colored_state(cell) : cell;
       if (i + 1 < widths.size()) line += std::string(widths[i] - width_of(cell) + 2, ' ');

@@ -44,7 +44,8 @@ std::string byte_count(std::uint64_t bytes);
 struct table {
   std::vector<std::string> headers;
   std::vector<std::vector<std::string>> rows;
-  bool is_continued = false;  // the headers have been printed with earlier rows
+  bool is_continued = false;       // the headers have been printed with earlier rows
+  bool ends_with_message = false;  // the last column is not cut
 };
 
 /// Where commands print, in the format that was asked for. Colours only on a terminal and without NO_COLOR.
