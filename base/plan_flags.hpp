@@ -20,4 +20,10 @@ void copy_plan_flags(const From& from, To& to) {
   to.set_has_guarded_inputs(from.has_guarded_inputs());
 }
 
+/// For a v1::PreparedPlan. One without steps is a definition that is looked up later.
+template <class Prepared>
+bool is_old_document(const Prepared& document) {
+  return document.step_count() != 0 && !document.head().has_guarded_inputs();
+}
+
 }  // namespace hive

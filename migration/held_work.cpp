@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <string>
 
+#include "base/wall_clock.hpp"
 #include "core/plan_documents/linking.hpp"
+#include "core/records/conversion_notice.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/scans.hpp"
@@ -17,8 +19,16 @@ namespace {
 using core::table;
 
 const std::string what_changed =
-    "was stored before release 2.0, which runs shell code strictly, takes values in it literally, and copies and "
-    "checks inputs";
+    "was stored before release 2.0, whose rules could give another result. Check its file against "
+    "docs/upgrade/2.0.md";
+
+/// Adds a sentence to the notice of `hivectl status`, once.
+void tell_operator(workspace& work, std::string_view sentence) {
+  const std::string text = core::read_conversion_notice(work.tables()).text;
+  if (text.contains(sentence)) return;
+  core::put_conversion_notice(work.tables(),
+                              {wall_clock_ms(), text + (text.empty() ? "" : " ") + std::string{sentence}});
+}
 
 v1::Label old_label() {
   v1::Label label;
@@ -47,22 +57,26 @@ void hold_old_label(workspace& work) {
   v1::HoldTasks& hold = *command.mutable_hold_tasks();
   hold.set_name(core::label_hold(old_label()));
   hold.set_is_held(true);
-  const std::string message =
-      "This plan " + what_changed +
-      ". Check its file with hivectl plan submit --dry-run. Then cancel it with hivectl plan cancel --all, "
-      "or let all such plans continue with hivectl hold release " +
-      hold.name();
+  const std::string message = "This plan " + what_changed +
+                              ". If it or a definition that it uses needs a change, run hivectl plan cancel --all, and "
+                              "submit it again. Let all other such plans continue with hivectl hold release " +
+                              hold.name();
   hold.set_message(std::string{core::cut_text(message, work.rules().limits().reason_text_bytes_max)});
   apply_or_throw(work, std::move(command));
+  tell_operator(work, "The upgrade holds old plans: see hivectl hold list.");
 }
 
-/// The head of a definition has the size of each version.
-void note_size(core::table_transaction& tables, const v1::StoredDefinition& stored) {
+/// The head of a definition has the size and the refusal of each version.
+void update_head(core::table_transaction& tables, const v1::StoredDefinition& stored) {
   auto head = core::read_definition_head(tables, stored.definition().name());
   if (!head) return;
   for (v1::DefinitionHead::Version& one : *head->mutable_versions()) {
-    if (one.definition().version() == stored.definition().version()) one.set_bytes(stored.ByteSizeLong());
+    if (one.definition().version() != stored.definition().version()) continue;
+    one.set_bytes(stored.ByteSizeLong());
+    one.mutable_definition()->set_refusal(stored.definition().refusal());
   }
+  if (head->newest().version() == stored.definition().version())
+    head->mutable_newest()->set_refusal(stored.definition().refusal());
   tables.put(table::definition, stored.definition().name(), head->SerializeAsString());
 }
 
@@ -73,7 +87,7 @@ bool needs_refused_definition(const workspace& work, const v1::ScheduledWork& sc
   if (scheduled.has_definition()) {
     const auto stored =
         core::read_definition(work.tables(), scheduled.definition().name(), scheduled.definition().version());
-    if (!stored || !stored->refusal().empty()) return stored.has_value();
+    if (!stored || !stored->definition().refusal().empty()) return stored.has_value();
     plan = stored->create_plan().begin();
     arguments = scheduled.definition().arguments();
   }
@@ -87,13 +101,17 @@ void pause_schedule(workspace& work, const v1::Schedule& schedule) {
   v1::PauseSchedule& pause = *command.mutable_pause_schedule();
   pause.set_name(schedule.spec().name());
   pause.set_is_paused(true);
-  const std::string& earlier = schedule.status().pause_text();
-  const int waiting = schedule.status().waiting_size();
-  pause.set_message(
-      "Its plan " + what_changed + ". Apply its file again, and then run hivectl schedule resume." +
-      (waiting == 0 ? "" : " Then backfill the skipped runs that were waiting: " + std::to_string(waiting) + ".") +
-      (earlier.empty() ? "" : " It was already paused: " + earlier));
+  const v1::ScheduleStatus& status = schedule.status();
+  std::string text = status.is_paused() ? "It was already paused before the upgrade. " : "";
+  text += "Its plan " + what_changed +
+          ", and store it again with hivectl schedule update --plan, or with hivectl plan define for a definition.";
+  if (!status.is_paused()) text += " Then run hivectl schedule resume.";
+  if (status.waiting_size() != 0)
+    text += " Backfill the " + std::to_string(status.waiting_size()) + " waiting runs that were skipped.";
+  if (!status.pause_text().empty()) text += " The earlier reason: " + status.pause_text();
+  pause.set_message(text);
   apply_or_throw(work, std::move(command));
+  tell_operator(work, "The upgrade has paused old schedules: see hivectl schedule list.");
 }
 
 }  // namespace
@@ -102,11 +120,13 @@ position refuse_old_definitions(workspace& work) {
   return work.walk(table::definition_version, [&](const std::string& at, const std::string& row) {
     auto stored = core::parse_row<v1::StoredDefinition>(table::definition_version, row);
     if (!definition_could_differ(stored)) return;
-    stored.set_refusal("version " + std::to_string(stored.definition().version()) + " of the definition " +
-                       core::in_quotes(stored.definition().name()) + " " + what_changed +
-                       ": check its file, and apply it again");
+    stored.mutable_definition()->set_refusal("version " + std::to_string(stored.definition().version()) +
+                                             " of the definition " + core::in_quotes(stored.definition().name()) + " " +
+                                             what_changed + ", and apply it again");
     work.row_context().tables.put(table::definition_version, at, stored.SerializeAsString());
-    note_size(work.tables(), stored);
+    update_head(work.tables(), stored);
+    work.tables().put(table::meta, core::refused_definitions_key, {});
+    tell_operator(work, "The upgrade has refused old definitions: see hivectl plan definitions.");
   });
 }
 
@@ -114,7 +134,7 @@ position pause_old_schedules(workspace& work) {
   return work.walk(table::schedule_work, [&](const std::string& at, const std::string& row) {
     auto scheduled = core::parse_row<v1::ScheduledWork>(table::schedule_work, row);
     const auto schedule = core::views::read_record<v1::Schedule>(work.tables(), table::schedule, at);
-    const bool could_differ = schedule_could_differ(scheduled, work.old_level() < level_of_1_1);
+    const bool could_differ = schedule_could_differ(scheduled);
     if (!schedule || (!could_differ && !needs_refused_definition(work, scheduled))) return;
     pause_schedule(work, *schedule);
     if (!could_differ) return;
@@ -130,7 +150,7 @@ position hold_old_plans(workspace& work) {
   return work.walk(table::plan, [&](const std::string& at, const std::string& row) {
     const task_id id{core::read_u64(at, 0)};
     auto plan = core::parse_row<v1::PlanSpec>(table::plan, row);
-    if (!plan_could_differ(on.tables, id.value, plan, work.old_level() < level_of_1_1)) return;
+    if (!plan_could_differ(on.tables, id.value, plan)) return;
     if (plan.has_staged_parent()) {
       add_old_label(*plan.mutable_staged_parent());
       on.tables.put(table::plan, at, plan.SerializeAsString());

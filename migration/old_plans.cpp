@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/plan_flags.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/records/argument_rows.hpp"
 #include "core/records/record_reader.hpp"
@@ -20,7 +21,6 @@ struct old_rules {
   bool is_old = false;
   bool has_guarded_steps = false;  // edition 2027
   bool has_external_inputs = false;
-  bool is_of_release_1_0 = false;  // its templates respelled numbers
   bool is_validated_again = false;
   bool has_other_end = false;  // its result or its outputs could differ
 
@@ -30,26 +30,25 @@ struct old_rules {
     old_rules inner = *this;
     inner.is_old = !head.has_guarded_inputs();
     inner.has_guarded_steps = head.has_guarded_steps();
-    inner.has_other_end =
-        (is_of_release_1_0 && !head.result().empty()) || (!head.has_guarded_steps() && !head.outputs().empty());
+    inner.has_other_end = !head.result().empty() || (!head.has_guarded_steps() && !head.outputs().empty());
     return inner;
   }
 };
 
-bool has_computed_items(const v1::TaskSpec& task) { return task.fan_out().SerializeAsString().contains("${{"); }
+bool has_expressions(const v1::PlanStep& step, const v1::TaskSpec& task) {
+  return step.has_templates() || step.has_placement() || step.has_repeat() || !step.condition().empty() ||
+         !step.retry_condition().empty() || !step.failure_condition().empty() ||
+         task.fan_out().SerializeAsString().contains("${{");
+}
 
-/// Other steps are stored as they will run, and today's rules can at most refuse what the old ones let pass.
+/// Other steps are stored as they will run.
 bool step_could_differ(const old_rules& rules, const v1::PlanStep& step, const v1::TaskSpec& task) {
   if (!rules.is_old) return false;
-  if (rules.has_external_inputs || rules.has_other_end) return true;
-  if (rules.is_of_release_1_0 && (step.has_templates() || task.has_fan_out())) return true;
+  if (rules.has_external_inputs || rules.has_other_end || has_expressions(step, task)) return true;
   if (rules.has_guarded_steps) return false;
-  const bool is_command = task.type() == "process" || !step.placement().type().empty();
-  if (rules.is_validated_again && (is_command || (step.is_finally() && !step.fails_plan()))) return true;
-  if (is_command && (step.has_templates() || step.has_placement())) return true;
-  // Arguments now keep the order of their keys. A retry would take them for new ones, and repeat the whole sub-plan.
-  if (step.sub_plan() != 0 && (task.has_fan_out() || task.payload().contains(':'))) return true;
-  return has_computed_items(task) || has_computed_items(step.made_from());
+  if (rules.is_validated_again && (task.type() == "process" || (step.is_finally() && !step.fails_plan()))) return true;
+  // Items and arguments now keep the order of their keys. A retry would take a sub-plan's arguments for new ones.
+  return task.has_fan_out() || step.made_from().has_fan_out() || (step.sub_plan() != 0 && task.payload().contains(':'));
 }
 
 bool takes_external_inputs(const v1::PlanDocument& head) {
@@ -110,14 +109,9 @@ bool may_run_again(const v1::PlanStep& step, const std::vector<bool>& may_run) {
          std::ranges::any_of(step.needs(), [&](std::uint32_t need) { return may_run.at(need); });
 }
 
-/// A document without steps is a definition that is looked up later.
-bool is_old_document(const v1::PreparedPlan& document) {
-  return document.step_count() != 0 && !document.head().has_guarded_inputs();
-}
-
 bool is_old_plan(const v1::BeginPlan& plan) {
-  return plan.step_count() != 0 &&
-         (!plan.document().has_guarded_inputs() || std::ranges::any_of(plan.documents().plans(), is_old_document));
+  return plan.step_count() != 0 && (!plan.document().has_guarded_inputs() ||
+                                    std::ranges::any_of(plan.documents().plans(), is_old_document<v1::PreparedPlan>));
 }
 
 template <class Record, class Predicate>
@@ -157,14 +151,11 @@ bool brings_old_plan(const v1::Command& command) {
          is_old_plan(command.define_plan().create_plan().begin());
 }
 
-bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const v1::PlanSpec& plan,
-                       bool is_of_release_1_0) {
+bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const v1::PlanSpec& plan) {
   const auto status = core::views::read_plan_status(tables, id);
   if (!status || status->sweep() == v1::PlanStatus::SWEEP_PURGE || status->sweep() == v1::PlanStatus::SWEEP_DROP)
     return false;
-  const old_rules rules = old_rules{.has_external_inputs = status->has_fingerprints(),
-                                    .is_of_release_1_0 = is_of_release_1_0 || plan.expression_edition() == 0}
-                              .of(plan);
+  const old_rules rules = old_rules{.has_external_inputs = status->has_fingerprints()}.of(plan);
   // A client's upload ends with the node, but a sub-plan will get the rest of its steps.
   if (status->state() == v1::PLAN_STATE_STAGED) return rules.is_old && plan.parent_step_id() != 0;
   std::optional<v1::PlanDocuments> documents;
@@ -189,10 +180,7 @@ bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const
   return false;
 }
 
-bool schedule_could_differ(const v1::ScheduledWork& work, bool is_of_release_1_0) {
-  return prepared_could_differ(work.create_plan(),
-                               {.is_of_release_1_0 = is_of_release_1_0 || work.expression_edition() == 0});
-}
+bool schedule_could_differ(const v1::ScheduledWork& work) { return prepared_could_differ(work.create_plan(), {}); }
 
 bool definition_could_differ(const v1::StoredDefinition& definition) {
   return prepared_could_differ(definition.create_plan(), {.is_validated_again = true});

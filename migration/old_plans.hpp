@@ -18,13 +18,11 @@ bool has_old_plans(const core::table_reader& tables);
 /// Whether the command stores an old plan, schedule or definition.
 bool brings_old_plan(const v1::Command& command);
 
-/// For a stored plan: whether a step could differ that may still run. `is_of_release_1_0`: the folder is, so today's
-/// rules may have stored the plan from the tail of that release's log.
-bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const v1::PlanSpec& plan,
-                       bool is_of_release_1_0);
+/// For a stored plan: whether a step could differ that may still run.
+bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const v1::PlanSpec& plan);
 
 /// For the plan of a schedule, which fires its steps as they are stored.
-bool schedule_could_differ(const v1::ScheduledWork& work, bool is_of_release_1_0);
+bool schedule_could_differ(const v1::ScheduledWork& work);
 
 /// A definition is validated again when it starts, which also changes how its shell code and commands are run.
 bool definition_could_differ(const v1::StoredDefinition& definition);

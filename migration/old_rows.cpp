@@ -24,6 +24,7 @@ namespace {
 using core::key;
 using core::table;
 
+constexpr std::uint32_t level_of_1_1 = 20;
 constexpr std::uint32_t level_of_1_2 = 21;
 
 // Rows of table::meta that exist while the holds or the label index are incomplete.
@@ -182,7 +183,7 @@ position note_unapproved_needs(workspace& work) {
       const auto need = core::views::read_status(tables, plan.first_step_task_id() + index);
       return need && need->state() == v1::TASK_STATE_SKIPPED && need->reason() == v1::REASON_NOT_APPROVED;
     };
-    for (std::uint32_t index = 0; plan.expression_edition() == 0 && index < plan.step_count(); ++index) {
+    for (std::uint32_t index = 0; plan.expression_version() == 0 && index < plan.step_count(); ++index) {
       const std::uint64_t id = plan.first_step_task_id() + index;
       auto status = core::views::read_status(tables, id);
       if (!status || status->state() != v1::TASK_STATE_BLOCKED || !status->has_passed_over_need()) continue;

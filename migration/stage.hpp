@@ -13,8 +13,6 @@
 /// Internal to migration: what a stage of the conversion works with.
 namespace hive::migration {
 
-inline constexpr std::uint32_t level_of_1_1 = 20;
-
 /// Where a stage continues in the next transaction; nothing once it is done. It begins with the empty position.
 using position = std::optional<std::string>;
 

@@ -109,6 +109,12 @@ bool park_task(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
   return true;
 }
 
+bool park_attempt(context& on, task_id id, v1::TaskStatus& status, const std::string& message) {
+  v1::TaskReport report;
+  report.mutable_parked()->set_message(message);
+  return park_task(on, id, status, report);
+}
+
 v1::TaskReport::Failed failure_of(const v1::JournalParking& parked) {
   v1::TaskReport::Failed failed;
   failed.set_message(parked.message());

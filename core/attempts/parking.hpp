@@ -9,6 +9,9 @@ namespace hive::core {
 /// attempt alone, if the report counts as an ordinary failure instead.
 bool park_task(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report);
 
+/// [stores] Parks a task whose attempt cannot go on until an operator acts. False if it has to stop anyway.
+bool park_attempt(context& on, task_id id, v1::TaskStatus& status, const std::string& message);
+
 /// The failure that a `parked` report stands for if it does not park its task.
 v1::TaskReport::Failed failure_of(const v1::JournalParking& parked);
 

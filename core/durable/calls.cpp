@@ -11,6 +11,8 @@
 #include "core/journal/call_results.hpp"
 #include "core/journal/failing_entries.hpp"
 #include "core/listing/scope_view.hpp"
+#include "core/plan_documents/linking.hpp"
+#include "core/records/definition_rows.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
@@ -102,6 +104,19 @@ v1::CallingWorker calling_worker_of(const context& on, const v1::Command& comman
   if (const auto found = on.state.workers.find(caller.worker_id()); found != on.state.workers.end())
     caller.set_worker_name(found->second.record.spec().name());
   return caller;
+}
+
+std::optional<error> find_refused_definition(const open_journal& journal, const v1::Command& command) {
+  const v1::JournalRecord& record = command.report().record();
+  context& on = journal.on;
+  if (record.call().definition().empty() && !command.has_child_plan()) return std::nullopt;
+  if (!on.tables.get(table::meta, refused_definitions_key) || journal.find(record.key())) return std::nullopt;
+  auto plan = command.has_child_plan() ? command.child_plan() : plan_of_call(on, record.call());
+  const result<void> linked = plan ? link_definitions(on.tables, *plan->mutable_begin()->mutable_documents(),
+                                                      plan->begin().document().arguments(), on.state.limits)
+                                   : plan.failure();
+  if (linked || linked.failure().code != errc::failed_precondition) return std::nullopt;
+  return linked.failure();
 }
 
 void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry) {

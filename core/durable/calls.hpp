@@ -8,6 +8,9 @@ namespace hive::core {
 /// The worker that has sent this report. Its name is copied, because a child may outlive the worker's record.
 v1::CallingWorker calling_worker_of(const context& on, const v1::Command& command);
 
+/// The refusal of the old definition that this command's new call would start, also as a sub-plan.
+std::optional<error> find_refused_definition(const open_journal& journal, const v1::Command& command);
+
 /// Starts the child that the command's record asks for, and writes `entry`, which is new. Does not store.
 void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry);
 

@@ -9,7 +9,9 @@
 #include "core/admission/entity_turns.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/request_advice.hpp"
+#include "core/attempts/parking.hpp"
 #include "core/attempts/timeouts.hpp"
+#include "core/durable/calls.hpp"
 #include "core/durable/deadlocks.hpp"
 #include "core/durable/drained_entities.hpp"
 #include "core/durable/durable_rules.hpp"
@@ -259,6 +261,10 @@ v1::Outcome apply_any_report(context& on, const v1::Command& command) {
   if (is_last) {
     end_attempt(journal, report);
     return accept(id, *status);
+  }
+  // A failed call would undo the run's work. The refusal makes the worker stop the attempt, which has ended here.
+  if (const auto refusal = find_refused_definition(journal, command)) {
+    if (park_attempt(on, id, *status, refusal->message)) return refuse(*refusal);
   }
   v1::JournalAnswer answer;
   add_record(journal, command, answer);

@@ -35,9 +35,12 @@ result<v1::StoredDefinition> read_definition(const table_reader& tables, std::st
 
 /// failed_precondition if the conversion of older data has found that this version must not be started or linked.
 inline result<void> check_usable(const v1::StoredDefinition& stored) {
-  if (stored.refusal().empty()) return {};
-  return error{errc::failed_precondition, stored.refusal(), {}};
+  if (stored.definition().refusal().empty()) return {};
+  return error{errc::failed_precondition, stored.definition().refusal(), "name"};
 }
+
+/// A row of table::meta that exists once the conversion has refused a version.
+inline constexpr std::string_view refused_definitions_key = "refused_definitions";
 
 /// Visits the schedules that start a definition until `visit` returns false. `version` is 0 unless it is pinned.
 void scan_definition_schedules(const table_reader& tables, std::string_view name,

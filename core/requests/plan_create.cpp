@@ -111,7 +111,7 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_edge_count(command.edge_count());
   plan.spec.set_deadline_ms(document.deadline_ms());
   plan.spec.set_arguments(document.arguments());
-  plan.spec.set_expression_edition(1);  // migration/ tells the plans of release 1.0.0 by a 0
+  plan.spec.set_expression_version(1);  // migration/ tells the plans of release 1.0.0 by a 0
   *plan.spec.mutable_number_spellings() = document.number_spellings();
   plan.spec.set_result(document.result());
   plan.spec.set_max_parallel(document.max_parallel());
@@ -122,9 +122,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   *plan.spec.mutable_outputs() = document.outputs();
   plan.spec.set_rerun_of_plan_id(command.rerun_of_plan_id());
   plan.spec.set_has_documents(command.has_documents());
-  if (command.rerun_of_plan_id() != 0)
-    plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
   if (command.rerun_of_plan_id() != 0) {
+    plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
     if (const auto earlier = views::read_plan(on.tables, command.rerun_of_plan_id()))
       plan.spec.set_outer_runs(runs_above(on.tables, *earlier));
   }
@@ -213,7 +212,7 @@ void write_part(context& on, plan_record& plan, const step_list& steps) {
     if (plan.spec.has_staged_parent())
       holds_more |= cover_step(on, *plan.spec.mutable_staged_parent()->mutable_limits(), step.task());
     edges += static_cast<std::uint64_t>(step.step().needs_size());
-    // A sub-plan does as the plan above it, which may have been submitted at an earlier level.
+    // A sub-plan does as the plan above it.
     if (plan.spec.parent_step_id() == 0 && needs_lineage(step)) plan.status.set_tracks_lineage(true);
     if (step.step().takes_fingerprints()) plan.status.mutable_fingerprints()->set_has_step(true);
     if (step.step().is_finally()) plan.status.set_finally_steps(plan.status.finally_steps() + 1);

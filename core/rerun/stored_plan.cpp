@@ -163,11 +163,8 @@ result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequ
 
 result<plan_draft> draft_again(const stored_plan& earlier, const v1::RerunPlanRequest& request,
                                const core_limits& limits) {
-  // A definition that is not linked yet has no steps.
-  const auto is_old = [](const v1::PreparedPlan& one) {
-    return one.step_count() != 0 && !one.head().has_guarded_inputs();
-  };
-  if (!earlier.spec.has_guarded_inputs() || std::ranges::any_of(earlier.draft.begin.documents().plans(), is_old)) {
+  if (!earlier.spec.has_guarded_inputs() ||
+      std::ranges::any_of(earlier.draft.begin.documents().plans(), is_old_document<v1::PreparedPlan>)) {
     return error{errc::failed_precondition,
                  "the plan, or one of its sub-plans, was stored under the older rules of a release before 2.0: "
                  "continue it with hivectl plan retry, or give its file with --file, which runs all its commands again",

@@ -80,7 +80,7 @@ v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) 
 
 schedule_content content_of(const context& on, const v1::SetSchedule& command) {
   schedule_content content = split_content(command, command.has_asked());
-  content.work.set_expression_edition(1);  // migration/ tells the schedules of release 1.0.0 by a 0
+  content.work.set_expression_version(1);  // as level 23 must write it
   set_seed(content.work, on.seed);
   return content;
 }
@@ -90,7 +90,7 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
   // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
   schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
   asked.spec.set_apply_set(next_apply_set(asked.spec, stored.spec));
-  asked.work.set_expression_edition(stored.work.expression_edition());
+  asked.work.set_expression_version(stored.work.expression_version());
   set_seed(asked.work, seed_of(stored.work));
   // A repeated create is a replay from any module. Any other request updates the modules.
   if (command.is_new()) {

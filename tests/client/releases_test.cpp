@@ -72,8 +72,8 @@ TEST_CASE("an unknown request is recognized by its field, whatever the node's wo
 
 // No request has a field that release 1.4.0 lacks, so a stored record stands in for one.
 TEST_CASE("a node gets no message with a field that it would ignore") {
-  hive::v1::StoredDefinition message;
-  message.set_source("steps: []");
+  hive::v1::Definition message;
+  message.set_name("d");
   CHECK(hive::check_known_at_level(message, 23));
   message.set_refusal("no");
   CHECK(hive::check_known_at_level(message, 24));

@@ -1,6 +1,7 @@
 // Which old plans, schedules and definitions wait for a user after the conversion, and which go on.
 #include <google/protobuf/text_format.h>
 
+#include "core/records/conversion_notice.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "tests/migration/old_data.hpp"
@@ -13,6 +14,7 @@ using core::table;
 const std::string function_step = R"(steps { name: "a" task { type: "f" } })";
 const std::string templated_function =
     R"(steps { name: "a" has_templates: true task { type: "f" payload: '{"n":"${{ 1 }}"}' } })";
+const std::string conditional_step = R"(steps { name: "a" condition: "1 == 1" task { type: "f" } })";
 const std::string plain_command = R"(steps { name: "a" task { type: "process" payload: '{"argv":["true"]}' } })";
 const std::string templated_command =
     R"(steps { name: "a" has_templates: true task { type: "process" payload: '{"argv":["echo","${{ 1 }}"]}' } })";
@@ -100,9 +102,13 @@ TEST_CASE("an old plan is held exactly if one of its steps could differ, and run
   using enum stored_as;
   const auto [how, text, is_held] = GENERATE(Catch::Generators::table<stored_as, std::string, bool>({
       {no_edition, function_step, false},
-      {no_edition, templated_function, false},
+      {no_edition, templated_function, true},
       {no_edition, plain_command, false},
-      {no_edition, listed_items, false},
+      {no_edition, listed_items, true},
+      {no_edition, conditional_step, true},
+      {no_edition, R"(result: "1" )" + function_step, true},
+      {edition_2027, listed_items, false},
+      {edition_2027, plain_command, false},
       {no_edition, in_sub_plan(plain_command), false},
       {no_edition, templated_command, true},
       {no_edition, computed_items, true},
@@ -110,8 +116,8 @@ TEST_CASE("an old plan is held exactly if one of its steps could differ, and run
       {no_edition, in_sub_plan(in_sub_plan(templated_command)), true},
       {no_edition, sub_plan_with_arguments, true},
       {edition_2027, sub_plan_with_arguments, false},
-      {edition_2027, templated_command, false},
-      {edition_2027, computed_items, false},
+      {edition_2027, templated_command, true},
+      {edition_2027, computed_items, true},
       {edition_2027, external_input, true},
       {edition_2028, external_input, false},
       {edition_2028, in_sub_plan(templated_command), false},
@@ -199,7 +205,7 @@ TEST_CASE("an old schedule that could differ is paused, and a triggered run is h
   data.convert();
   CHECK(schedule_status(data, id).is_paused() == could_differ);
   CHECK_FALSE(schedule_status(data, id).is_paused_automatically());
-  CHECK(schedule_status(data, id).pause_text().contains("Apply its file again") == could_differ);
+  CHECK(schedule_status(data, id).pause_text().contains("store it again") == could_differ);
   data.applied(trigger_command(id));
   CHECK(count_leases(data, worker) == (could_differ ? 0 : 1));
 }
@@ -234,6 +240,48 @@ TEST_CASE("an old definition with a command cannot be started or linked until it
   CHECK_THAT(data.apply(caller).status().message(), Catch::Contains("apply it again"));
   data.applied(define_command(stored_as::edition_2028, text));
   data.applied(caller);
+}
+
+TEST_CASE("a run that calls a refused definition parks, and goes on once that is stored again") {
+  const bool is_sub_plan = GENERATE(false, true);
+  old_data data;
+  data.applied(define_command(stored_as::no_edition, plain_command));
+  v1::Command create;
+  create.mutable_create_task()->mutable_spec()->set_type("flow");
+  const std::uint64_t run = data.applied(create).id();
+  data.convert();
+  CHECK(core::read_conversion_notice(data.tables).text.contains("refused old definitions"));
+  CHECK(core::read_definition_head(data.tables, "d")->newest().refusal().contains("apply it again"));
+
+  const v1::Worker worker = data.register_worker();
+  v1::Command call;
+  call.set_reporting_worker_id(worker.id());
+  v1::TaskReport& report = *call.mutable_report();
+  report.set_task_id(data.lease(worker).at(0));
+  report.set_attempt(1);
+  REQUIRE(google::protobuf::TextFormat::ParseFromString(R"(key { kind: KIND_CALL name: "d" count: 1 } call {})",
+                                                        report.mutable_record()));
+  if (is_sub_plan) {
+    report.mutable_record()->mutable_call()->mutable_plan();
+    *call.mutable_child_plan() =
+        prepare_as(stored_as::edition_2028, document_of(R"(steps { name: "a" sub_plan { definition: "d" } })"));
+  } else {
+    report.mutable_record()->mutable_call()->set_definition("d");
+  }
+  CHECK(data.apply(call).status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
+  const v1::TaskStatus parked = core::views::read_status(data.tables, run).value();
+  CHECK(parked.reason() == v1::REASON_PARKED);
+  CHECK(parked.journal().entries() == 0);
+  CHECK(core::check(data.tables).violations().empty());
+
+  data.applied(define_command(stored_as::edition_2028, plain_command));
+  v1::Command tick;
+  tick.mutable_tick()->set_limit(100);
+  tick.set_time_unix_ms(parked.due_unix_ms());
+  data.rules.apply(tick, data.tables, data.out);
+  REQUIRE(data.lease(worker) == std::vector{run});
+  report.set_attempt(2);
+  CHECK(data.applied(call).journal().entry().child_task_id() != 0);
 }
 
 TEST_CASE("a member of release 1.4.0 is converted only if it stores an old plan, or its log brings one") {

@@ -121,6 +121,7 @@ inline v1::CreatePlan prepare_as(stored_as how, v1::PlanDocument document) {
   v1::CreatePlan plan;
   v1::BeginPlan& begin = *plan.mutable_begin();
   begin.mutable_document()->set_name("p");
+  begin.mutable_document()->set_result(document.result());
   auto checked = core::validate_plan(std::move(document), {});
   if (!checked) FAIL(to_string(checked.failure()));
   begin.set_step_count(static_cast<std::uint32_t>(checked->steps.size()));

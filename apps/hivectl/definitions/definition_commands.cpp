@@ -172,6 +172,7 @@ result<int> show_definition(const session& context, client& connection, const de
     parameters += (parameters.empty() ? "" : ", ") + one.name() + (one.is_required() ? " (required)" : "");
   context.out.print_fields({{"name", versioned_name_of(stored->definition())},
                             {"description", stored->definition().description()},
+                            {"refused", stored->definition().refusal()},
                             {"parameters", parameters},
                             {"schedules", join(stored->schedules())}});
   table rows{{"VERSION", "STEPS", "DEFINED", "BY"}, {}};
@@ -196,6 +197,9 @@ result<int> show_definitions(const session& context, client& connection, const d
                          text_or_dash(name_of(one.last_run().state()))});
   }
   context.out.print(rows);
+  for (const v1::Definition& one : all->definitions()) {
+    if (!one.refusal().empty()) context.out.print_line("\nrefused: " + one_line(one.refusal()));
+  }
   return 0;
 }
 

@@ -1166,7 +1166,7 @@ export interface components {
             id?: string;
             /** @description For a marker: it holds values for replays, such as defaults, and is no `changed`. */
             is_memo: boolean;
-            /** @description For a step: its arguments, as JSON. The answer to a record leaves them out. */
+            /** @description For a step that release 1.4.0 has recorded: its arguments, as JSON. */
             arguments?: string;
             /**
              * Format: uint32
@@ -5928,6 +5928,8 @@ export interface components {
             last_run?: components["schemas"]["DefinitionRun"];
             /** @description In the newest version: the set of `hivectl apply --set` that the definition belongs to. */
             apply_set?: string;
+            /** @description Why this version cannot be started: an earlier release has stored it, and its meaning could have changed. */
+            refusal?: string;
         };
         /** @description The version that holds the plan. */
         DefinePlanResponse: {
@@ -7740,7 +7742,7 @@ export interface components {
             undo?: components["schemas"]["JournalUndo"];
             /** @description With `is_marker`: the step holds values for replays, and no call asks for it. */
             is_memo?: boolean;
-            /** @description A step's arguments, for people: JSON, at most 1 KiB. The entry keeps the last ones that were sent. */
+            /** @description Ignored. Workers of release 1.4.0 send a step's arguments here, which can hold secrets. */
             arguments?: string;
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */

@@ -340,7 +340,7 @@ def test_an_old_definition_and_its_schedule_run_once_the_file_is_applied_again(r
             scene.run(*command)
     status = scene.ask("schedule", "show", "daily")["schedule"]["status"]
     assert status["is_paused"]
-    assert "Apply its file again" in status["pause_text"]
+    assert "store it again" in status["pause_text"]
 
     scene.run("plan", "define", HERE / "shout.yaml")
     first = scene.ask("plan", "run", "shout", "-p", source)["plan_id"]

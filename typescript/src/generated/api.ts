@@ -2716,7 +2716,7 @@ export interface components {
             id?: string;
             /** @description For a marker: it holds values for replays, such as defaults, and is no `changed`. */
             is_memo: boolean;
-            /** @description For a step: its arguments, as JSON. The answer to a record leaves them out. */
+            /** @description For a step that release 1.4.0 has recorded: its arguments, as JSON. */
             arguments?: unknown;
             /**
              * Format: uint32
@@ -6505,9 +6505,9 @@ export interface components {
             description?: string;
             /**
              * Format: uint32
-             * @description Internal. The edition of the expression language; 0 is that of release 1.0.0.
+             * @description Internal. The version of the expression language; 0 is that of release 1.0.0.
              */
-            expression_edition?: number;
+            expression_version?: number;
             /** @description By parameter: how a number was written, if JSON cannot write it that way. */
             number_spellings: {
                 [key: string]: string;
@@ -7786,6 +7786,8 @@ export interface components {
             last_run?: components["schemas"]["DefinitionRun"];
             /** @description In the newest version: the set of `hivectl apply --set` that the definition belongs to. */
             apply_set?: string;
+            /** @description Why this version cannot be started: an earlier release has stored it, and its meaning could have changed. */
+            refusal?: string;
         };
         /** @description The version that holds the plan. */
         DefinePlanResponse: {
@@ -9600,7 +9602,7 @@ export interface components {
             undo?: components["schemas"]["JournalUndo"];
             /** @description With `is_marker`: the step holds values for replays, and no call asks for it. */
             is_memo?: boolean;
-            /** @description A step's arguments, for people: JSON, at most 1 KiB. The entry keeps the last ones that were sent. */
+            /** @description Ignored. Workers of release 1.4.0 send a step's arguments here, which can hold secrets. */
             arguments?: unknown;
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */
