@@ -5,7 +5,6 @@
 #include <memory>
 #include <type_traits>
 #include <utility>
-#include <variant>  // Programs written for earlier releases may rely on this include.
 
 #include "base/errc.hpp"
 

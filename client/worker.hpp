@@ -202,8 +202,8 @@ struct worker_options {
   milliseconds lifetime{0};
   // Handlers get the payload as it is stored: markers such as {"hive_result_of": "fetch"} are not replaced by values.
   bool keeps_markers = false;
-  // The worker features that the handlers implement, such as "output_globs"; see docs/reference/compatibility.md. With
-  // supports_files, "folder_parts" is added, because file_client implements it.
+  // The worker features that the handlers implement, such as "output_globs"; see
+  // docs/reference/worker-features.md. With supports_files, "folder_parts" is added, because file_client implements it.
   std::vector<std::string> features{};
   // How long a handler has to notice a request to stop, before it can count as hung. At most 365 days.
   milliseconds kill_grace{2'000};

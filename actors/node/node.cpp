@@ -71,7 +71,7 @@ std::chrono::milliseconds activity_period_of(const v1::StatusRequest& request) {
   return std::chrono::milliseconds{request.activity_period_ms()};
 }
 
-/// Never 0, which a member has before its first entry, and which clients take for an older node.
+/// Never 0, which a member has before its first entry, and which clients take for no time.
 std::int64_t log_time_for_clients(const service_context& context) {
   return std::max<std::int64_t>(log_now_unix_ms(context), 1);
 }

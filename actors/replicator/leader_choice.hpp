@@ -16,7 +16,7 @@ struct voter_disk {
   std::uint64_t node_id = 0;
   std::uint64_t purge_bytes = 0;  // the purge threshold that its disk space alone would give
   std::uint64_t commit_us = 0;    // see commit_times; 0: unknown
-  bool is_estimate = false;       // an older release, which does not report the figures behind purge_bytes
+  bool is_estimate = false;       // it has not yet reported the figures behind purge_bytes
   bool has_room = true;           // it is well short of refusing new work
   bool can_lead = true;           // it has caught up, and its disk is neither full nor behind
 };

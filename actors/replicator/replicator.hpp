@@ -208,7 +208,7 @@ struct replicator_state : ordering, replication::state_machine {
     bool lacks_snapshot_room = false;
     member_room room = {};
     std::int64_t certificate_expiry_unix_ms = 0;
-    std::uint64_t room_bytes = 0;  // 0: an older release
+    std::uint64_t room_bytes = 0;  // 0: not reported yet
     std::uint64_t disk_room_bytes = 0;
     std::uint64_t commit_us = 0;
   };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/markers.hpp"
+#include "base/plan_flags.hpp"
 #include "client/app/app_state.hpp"
 #include "client/app/task_spec.hpp"
 #include "client/client.hpp"
@@ -31,10 +32,7 @@ plan::plan(const plan_settings& settings) : draft_(std::make_unique<draft>()) {
   document.set_deadline_ms(settings.deadline.count());
   document.set_max_parallel(settings.max_parallel);
   // A node of release 1.4.0 does not set these itself.
-  document.set_is_strict(true);
-  document.set_has_guarded_steps(true);
-  document.set_has_hermetic_cache(true);
-  document.set_has_guarded_inputs(true);
+  set_plan_flags(document);
 }
 
 plan::~plan() = default;

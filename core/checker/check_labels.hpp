@@ -4,7 +4,7 @@
 
 namespace hive::core::views {
 
-/// That table::task_label has exactly the labels of the specs, apart from those that its sweep has not reached.
+/// That table::task_label has exactly the labels of the specs.
 void check_label_index(check_run& run);
 
 }  // namespace hive::core::views

@@ -93,7 +93,7 @@ bool request_warnings::is_memory_unenforced(const v1::TaskSpec& spec, bool is_pl
   for (std::size_t next = 0; next < workers_.size() || (read_more_workers() && next < workers_.size()); ++next) {
     ++comparisons_;
     const v1::Worker& worker = workers_[next].record;
-    // A worker of release 1.1.0 declares no features, but may limit memory.
+    // A worker that declares no features may still limit memory.
     const bool may_limit =
         worker.spec().features().empty() || has_worker_feature(worker.spec(), worker_feature::memory_limits);
     if (may_limit && workers_[next].book.find_holdable(*variants) != nullptr &&

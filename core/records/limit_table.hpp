@@ -201,7 +201,6 @@ class limit_table {
   void erase_queue(const std::string& name);
   void erase_hold(const std::string& name);
   [[nodiscard]] fair_queue& fair_queue_of(std::string_view row) { return fair_queues_[limit_part(row)]; }
-  [[nodiscard]] std::map<std::string, fair_queue, std::less<>>& fair_queues() { return fair_queues_; }
   /// Of queues with weights (core/admission/queue_shares.hpp).
   struct queue_shares {
     share_clock clock;

@@ -106,10 +106,6 @@ class signature_table {
     [[nodiscard]] std::optional<ready_head> find_head() const;
     /// Of one with limits: the first that has no room, else the bounded one that most signatures share.
     [[nodiscard]] const ask& find_obstacle() const;
-    /// Of one without: something of it, or of those beside it, may start.
-    [[nodiscard]] bool is_startable() const {
-      return has_room && (ready->value > 0 || !limited.empty() || !fairs.empty());
-    }
   };
 
   /// The bytes that decide: specs with equal ones share a signature.

@@ -9,6 +9,7 @@ namespace hive::core {
 
 /// The changes to the rules since the last release. The value of each is the rules level from which it applies
 /// (core/state/rules_level.hpp). The first commit after a release deletes them, and the branches that test them.
+/// That commit also rewords the stored messages that speak of "a strict plan", which level 23 must still write.
 enum class feature : std::uint32_t {
   strict_calls = 24,  // a worker that declares its workflows need not ask for the refusal of useless calls
 };

@@ -215,7 +215,7 @@ result<void> take_context_labels(v1::TaskSpec& spec, const core_limits& limits, 
 result<void> check_defaults(const v1::RetryPolicy& retry, const v1::Timeouts& timeouts, const core_limits& limits,
                             const field_path& path) {
   v1::RetryPolicy policy = retry;
-  policy.clear_fallback_attempts();  // a queue does not use it, and a member of release 1.2.0 accepts any value
+  policy.clear_fallback_attempts();  // a queue does not use it
   if (auto checked = normalize_retry(policy, limits, path + "retry."); !checked) return checked;
   return check_timeouts(timeouts, path + "timeouts.");
 }

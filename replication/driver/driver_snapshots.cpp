@@ -163,8 +163,7 @@ void driver::watch_install() {
     if (install_->is_last && now_ - install_->asked_ms >= options_.chunk_retry_ms) ask_chunk();
     return;
   }
-  // Up to release 1.2.0, the first chunk comes when the leader has copied its whole database, which can take any time.
-  // Giving up would only start another copy. A leader that cannot serve the copy says so.
+  // While the sender leads, giving up would only start another copy. A leader that cannot serve the copy says so.
   const bool is_sender_leading = current_role().leader == install_->from;
   const time_ms heard_ms = std::max(install_->progress_ms, is_sender_leading ? leader_heard_ms_ : 0);
   if (now_ - heard_ms >= static_cast<time_ms>(options_.chunk_retry_ms) * stalled_retries) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/plan_flags.hpp"
 #include "hive/v1/plan.pb.h"
 
 namespace hive::bench {
@@ -11,10 +12,7 @@ namespace hive::bench {
 inline v1::PlanDocument new_document(const std::string& name) {
   v1::PlanDocument document;
   document.set_name(name);
-  document.set_is_strict(true);
-  document.set_has_guarded_steps(true);
-  document.set_has_hermetic_cache(true);
-  document.set_has_guarded_inputs(true);
+  set_plan_flags(document);
   return document;
 }
 
