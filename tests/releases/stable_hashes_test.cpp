@@ -48,7 +48,8 @@ TEST_CASE("a here-document gets the same new end marker in all releases") {
   std::array<expr::shell_value, 1> values;
   values[0].text = hashed_name + "\nEOF";
   expr::budget cost;
-  const auto script = expr::fill_shell_script(std::string{"cat <<EOF\n"} + '\0' + "\nEOF", values, cost).value();
+  const auto script =
+      expr::fill_literal_script(std::string{"cat <<EOF\n"} + '\0' + "\nEOF", values, cost, "bash").value();
   CHECK(script.substr(script.rfind('\n') + 1) == "EOF_15621285367276893770");
 }
 
