@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Set, Tuple
 from urllib.parse import quote, urlencode
 
-from guarded_plans import with_guarded_plans
 from jsonschema import Draft202012Validator
 
 API = "/api/v1"
@@ -137,7 +136,7 @@ class Connection:
             if one["in"] == "path":
                 path = path.replace(f"{{{one['name']}}}", quote(str(fields.pop(one["name"])), safe=""))
         target = API + path + ("?" + urlencode(fields, doseq=True) if fields else "")
-        content = b"" if body is None else json.dumps(with_guarded_plans(body)).encode()
+        content = b"" if body is None else json.dumps(body).encode()
         answer = self.send(operation.method, target, content, headers)
         wanted = status or int(next(iter(operation.description["responses"])))
         assert answer.status == wanted, f"{operation_name}: {answer.status} {answer.content[:1000]!r}"

@@ -8,7 +8,6 @@ import urllib.request
 from contextlib import closing
 from pathlib import Path
 
-from guarded_plans import plan_file
 from waiting_for import eventually
 
 from hive_orchestration import Client
@@ -106,7 +105,7 @@ class Rig:
         """The plan is named after `file`, or else "test"."""
         self.plans += 1
         head = "" if file else "name: test\n"
-        return self.write(file or f"plan-{self.plans}.yaml", plan_file(head + textwrap.dedent(text)))
+        return self.write(file or f"plan-{self.plans}.yaml", head + textwrap.dedent(text))
 
     def try_submit(self, text, *arguments):
         return self.try_ctl("plan", "submit", self.write_plan(text), *arguments)

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 from api_document import API, Answer
-from guarded_plans import with_guarded_plans
 
 from hive_orchestration.testing import find_program
 
@@ -21,7 +20,7 @@ def port_of(url):
 
 def request(port, method, target, body=None, headers=None):
     """A body that is not a string is sent as JSON."""
-    text = body if body is None or isinstance(body, str) else json.dumps(with_guarded_plans(body))
+    text = body if body is None or isinstance(body, str) else json.dumps(body)
     with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
         connection.request(method, target, None if text is None else text.encode(), headers or {})
         response = connection.getresponse()

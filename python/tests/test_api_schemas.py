@@ -7,7 +7,6 @@ from urllib.parse import urlencode
 
 import pytest
 from api_document import API, Connection
-from guarded_plans import with_guarded_plans
 from journal_session import Session, entry_key
 from jsonschema import Draft202012Validator
 from webhook_receiver import Receiver
@@ -72,9 +71,7 @@ def request_schemas(api):
 
 
 def is_accepted(api, method, path, body=None, headers=None):
-    answer = api.send(
-        method, API + path, b"" if body is None else json.dumps(with_guarded_plans(body)).encode(), headers
-    )
+    answer = api.send(method, API + path, b"" if body is None else json.dumps(body).encode(), headers)
     assert answer.status in (200, 201, 400, 404), answer.content
     items = answer.json().get("items", [])
     return answer.status < 400 and not any("status" in item and "code" in item["status"] for item in items)

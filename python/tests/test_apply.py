@@ -4,12 +4,11 @@ import json
 import os
 
 import pytest
-from guarded_plans import plan_file
 from outgoing_peers import hivectl
 
 from hive_orchestration.testing import Server
 
-PLAN = plan_file("params: {day: {required: true}}\nsteps: [{name: a}]\nresult: params.day\n")
+PLAN = "params: {day: {required: true}}\nsteps: [{name: a}]\nresult: params.day\n"
 SETTINGS = """\
 queues:
   night: {max_running: 2, rate: 10/1m, burst: 3, max_attempts: 5, run_timeout: 1h}
@@ -138,9 +137,9 @@ def test_a_mistake_names_its_line_and_nothing_is_changed(folder):
 
 def test_an_included_file_changes_the_definition_and_its_diff(folder):
     (folder.path / "settings.yml").unlink()
-    (folder.path / "plans/_part.yaml").write_text(plan_file("steps: [{name: before}]\n"))
+    (folder.path / "plans/_part.yaml").write_text("steps: [{name: before}]\n")
     (folder.path / "plans/all.yaml").write_text(
-        plan_file("steps: [{name: a, plan: _part.yaml}, {name: b, plan: {definition: report}, params: {day: x}}]\n")
+        "steps: [{name: a, plan: _part.yaml}, {name: b, plan: {definition: report}, params: {day: x}}]\n"
     )
     assert folder.changes() == {"all": "created", "report": "created"}
     assert folder.run("plan", "run", "all", "--wait").returncode == 0
@@ -159,13 +158,13 @@ def test_prune_keeps_a_definition_that_a_kept_one_includes(folder):
 
     (folder.path / "settings.yml").unlink()
     plans = folder.path / "plans"
-    (plans / "_part.yaml").write_text(plan_file("steps: [{name: a, plan: {definition: report}, params: {day: x}}]\n"))
-    (plans / "middle.yaml").write_text(plan_file("steps: [{name: a, plan: _part.yaml}]\n"))
+    (plans / "_part.yaml").write_text("steps: [{name: a, plan: {definition: report}, params: {day: x}}]\n")
+    (plans / "middle.yaml").write_text("steps: [{name: a, plan: _part.yaml}]\n")
     folder.changes()
     (plans / "report.yaml").unlink()
     assert "cannot prune the definition report, because the definition middle includes it" in refusal()
-    (plans / "middle.yaml").write_text(plan_file("steps: [{name: a}]\n"))
-    (plans / "top.yaml").write_text(plan_file("steps: [{name: a, plan: {definition: middle, version: 1}}]\n"))
+    (plans / "middle.yaml").write_text("steps: [{name: a}]\n")
+    (plans / "top.yaml").write_text("steps: [{name: a, plan: {definition: middle, version: 1}}]\n")
     assert "because the definition middle@1 includes it" in refusal()
     (plans / "top.yaml").unlink()
     scheduled = folder.run("schedule", "create", "nightly", "--every", "1000h", "--plan", str(plans / "_part.yaml"))

@@ -4,8 +4,7 @@ import copy
 from typing import Any, List
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import new_app
+from unprefixed import new_app, new_plan
 
 from hive_orchestration import (
     Context,

@@ -4,8 +4,7 @@ import functools
 import re
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 
 from hive_orchestration import InvalidArgumentError
 

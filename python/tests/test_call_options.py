@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Callable, List
 
 import pytest
-from guarded_plans import guarded, new_plan
+from unprefixed import new_plan
 from lossy_proxy import LossyProxy
 from raw_http import ask
 
@@ -105,7 +105,7 @@ def test_a_task_fails_when_its_whole_time_is_over(hive_server: Server) -> None:
 def test_lists_hold_what_matches_and_no_more(hive_server: Server) -> None:
     client = hive_server.client
     first, second, third = (client.create_task(task_type) for task_type in ("a", "b", "a"))
-    plan_id = client.submit_plan(guarded([{"name": "x", "task_type": "a"}])).plan_id
+    plan_id = client.submit_plan([{"name": "x", "task_type": "a"}]).plan_id
     step = client.get_plan_steps(plan_id)[0].id
 
     assert [task.id for task in client.list_tasks(plan_id=plan_id)] == [step]
@@ -144,7 +144,7 @@ def test_a_plan_is_made_once_for_a_key(hive_server: Server) -> None:
     parent = client.create_task("parent")
     steps = [{"name": "a"}]
     submits: List[Callable[[], PlanCreated]] = [
-        lambda: client.submit_plan(guarded(steps), idempotency_key="one"),
+        lambda: client.submit_plan(steps, idempotency_key="one"),
         lambda: client.create_planned_subtasks_from_plan(parent, steps, idempotency_key="two"),
     ]
     for submit in submits:
@@ -208,7 +208,7 @@ def test_a_node_holds_ten_thousand_sessions_of_workers_and_says_when_it_is_full(
 
 def test_events_are_chosen_by_plan_and_by_worker(hive_server: Server) -> None:
     client = hive_server.client
-    plan_ids = [client.submit_plan(guarded([{"name": "a"}])).plan_id for _ in range(2)]
+    plan_ids = [client.submit_plan([{"name": "a"}]).plan_id for _ in range(2)]
     workers = [client.register_worker(name) for name in ("first", "second")]
     bus = get_event_bus()
     for plan_id in plan_ids:

@@ -4,7 +4,6 @@ from contextlib import closing
 
 import pytest
 from fake_node import FakeNode
-from guarded_plans import guarded, plan_file
 from raw_http import ask
 
 from hive_orchestration import Client, TaskFailedError
@@ -28,7 +27,7 @@ def test_a_failed_plan_raises_the_error_of_the_step_that_failed_it():
         return 200, failed_task(place, "broken")
 
     with FakeNode(answer) as node, closing(Client(node.url)) as client, pytest.raises(TaskFailedError) as failure:
-        client.submit_plan(guarded([{"name": "first"}, {"name": "second"}])).result(20)
+        client.submit_plan([{"name": "first"}, {"name": "second"}]).result(20)
     assert failure.value.task["id"] == SECOND
 
 
@@ -46,7 +45,7 @@ def test_each_warning_has_a_code(hive_server):
     spec = {"name": "coded", "every_ms": 86_400_000, "catch_up": "all", "plan": document}
     assert post("/schedules", {"spec": spec}) == [{"kind": "schedule_times"}, *of_steps]
 
-    hive_server.client.define_plan("coded.yaml", text=plan_file("steps: [{name: a}]"))
+    hive_server.client.define_plan("coded.yaml", text="steps: [{name: a}]")
     hive_server.client.set_schedule("starts_coded", definition="coded", cron="@yearly")
     required = {**document, "parameters": [{"name": "day", "is_required": True}]}
     broken = {"kind": "schedule_broken", "schedule": "starts_coded"}
@@ -62,9 +61,7 @@ def test_a_bulk_change_refuses_label_contains(hive_server):
 
 def test_the_cause_of_a_failed_sub_plan_item_is_given_once(hive_server):
     inner = "{steps: [{name: stop, end_plan: failed, message: out of paper}]}"
-    run = hive_server.client.submit_plan_file(
-        "print.yaml", text=plan_file(f"steps: [{{name: a, foreach: [1], plan: {inner}}}]")
-    )
+    run = hive_server.client.submit_plan_file("print.yaml", text=f"steps: [{{name: a, foreach: [1], plan: {inner}}}]")
     with pytest.raises(TaskFailedError) as failure:
         run.result(20)
     assert str(failure.value).count("out of paper") == 1

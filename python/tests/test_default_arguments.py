@@ -3,8 +3,7 @@
 import functools
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 from waiting_for import SECONDS
 
 import hive_orchestration

@@ -7,7 +7,6 @@ from contextlib import closing
 
 import pytest
 from cluster import Cluster
-from guarded_plans import guarded, plan_file
 from outgoing_peers import hivectl
 from raw_http import ask
 
@@ -22,7 +21,7 @@ from hive_orchestration.testing import Server
 
 
 def greeting(word):
-    return plan_file(
+    return (
         f"params:\n  who: world\n  n: {{type: integer}}\nsteps:\n  - name: idle\nresult: \"'{word} ' + params.who\"\n"
     )
 
@@ -83,7 +82,7 @@ def test_a_retried_run_is_a_replay_even_after_a_new_version(node):
 def test_a_running_plan_keeps_its_version_when_the_definition_is_deleted(node):
     async def scenario(client):
         steps = [{"name": "ask", "wait": {"is_approval": True}}]
-        await client.define_plan(guarded({"name": "kept", "steps": steps, "result": "'old'"}))
+        await client.define_plan({"name": "kept", "steps": steps, "result": "'old'"})
         plan = await client.run_definition("kept")
         await client.delete_definition("kept")
         await client.answer_step(plan.plan_id, "ask")
@@ -94,13 +93,13 @@ def test_a_running_plan_keeps_its_version_when_the_definition_is_deleted(node):
 
 def test_the_grid_has_a_column_for_each_step_of_any_version_and_forgets_purged_runs(node):
     client = node.client
-    client.define_plan("grid.yaml", text=plan_file("steps: [{name: a}, {name: old, if: 'false'}]"))
+    client.define_plan("grid.yaml", text="steps: [{name: a}, {name: old, if: 'false'}]")
     old = client.run_definition("grid")
-    client.define_plan("grid.yaml", text=plan_file("steps: [{name: new, type: by-hand}, {name: a}]"))
+    client.define_plan("grid.yaml", text="steps: [{name: new, type: by-hand}, {name: a}]")
     new = client.run_definition("grid")
     step = client.get_plan_steps(new.plan_id)[0].id
     client.update_task_status(step, "running")
-    client.submit_plan_file("pause.yaml", text=plan_file("steps: [{name: a, wait: 20ms}]")).result(30)
+    client.submit_plan_file("pause.yaml", text="steps: [{name: a, wait: 20ms}]").result(30)
     client.update_task_status(step, "completed")
     grid = json.loads(ask(node, "GET", "/definitions/grid/runs?with_steps").content)
     assert grid["step_names"] == ["new", "a", "old"]
@@ -118,17 +117,17 @@ def test_the_grid_has_a_column_for_each_step_of_any_version_and_forgets_purged_r
 def test_targets_and_a_title_apply_to_one_run_and_the_last_target_gives_the_result(node):
     client = node.client
     text = "steps: [{name: a}, {name: b, type: nobody}]"
-    client.define_plan("parts.yaml", text=plan_file(text), includes={})
-    assert client.check_plan_file("parts.yaml", text=plan_file(text), includes={}).step_count == 2
+    client.define_plan("parts.yaml", text=text, includes={})
+    assert client.check_plan_file("parts.yaml", text=text, includes={}).step_count == 2
     for plan in (
         client.run_definition("parts", targets=["a"], title="only a"),
-        client.submit_plan_file("parts.yaml", text=plan_file(text), includes={}, targets=["a"], title="only a"),
+        client.submit_plan_file("parts.yaml", text=text, includes={}, targets=["a"], title="only a"),
     ):
         assert plan.result(30) is None
         assert client.get_task(plan.plan_id).title == "only a"
     newest = client.run_definition("parts")
     assert [one.plan_id for one in client.list_definition_runs("parts", limit=1)] == [newest.plan_id]
-    client.define_plan("single.yaml", text=plan_file("steps: [{name: a, type: by-hand}]\nfinally: [{name: z}]"))
+    client.define_plan("single.yaml", text="steps: [{name: a, type: by-hand}]\nfinally: [{name: z}]")
     assert len(client.list_definitions(limit=1)) == 1
     single = client.run_definition("single")
     step = client.get_plan_steps(single.plan_id)[0].id
@@ -138,7 +137,7 @@ def test_targets_and_a_title_apply_to_one_run_and_the_last_target_gives_the_resu
 
 
 def test_a_large_definition_runs_but_cannot_be_scheduled(node):
-    node.client.define_plan("large.yaml", text=plan_file("steps:\n" + "".join(f"- name: s{n}\n" for n in range(1001))))
+    node.client.define_plan("large.yaml", text="steps:\n" + "".join(f"- name: s{n}\n" for n in range(1001)))
     assert node.client.run_definition("large").step_count == 1001
     assert len(node.client.list_definition_runs("large")) == 1
     with pytest.raises(InvalidArgumentError, match="at most 1000 steps"):
@@ -158,7 +157,7 @@ def test_a_schedule_starts_the_newest_version_unless_it_is_pinned(node):
     assert client.get_schedule("newest").spec["definition"]["arguments"] == values
     assert client.get_definition("timed").schedules == ["newest", "pinned"]
 
-    (warning,) = client.define_plan("timed.yaml", text=plan_file("steps: [{name: a, end_plan: failed}]")).warnings
+    (warning,) = client.define_plan("timed.yaml", text="steps: [{name: a, end_plan: failed}]").warnings
     assert warning.startswith("schedule newest cannot start this version")
     with pytest.raises(InvalidArgumentError, match="no such parameter"):
         client.trigger_schedule("newest")
@@ -177,7 +176,7 @@ def test_a_schedule_starts_the_newest_version_unless_it_is_pinned(node):
 
 def test_a_scheduled_run_takes_the_defaults_that_its_queue_has_then(node):
     client = node.client
-    client.define_plan("queued.yaml", text=plan_file("steps: [{name: a, type: t, queue: later}]"))
+    client.define_plan("queued.yaml", text="steps: [{name: a, type: t, queue: later}]")
     client.set_schedule("queued", definition="queued", cron="@yearly")
     run(node, "queue create later --max-attempts 7")
     (step,) = client.get_plan_steps(client.trigger_schedule("queued")[0])
@@ -198,7 +197,7 @@ def test_hivectl_defines_runs_lists_and_compares(node, tmp_path):
     assert run(node, "plan diff cli") == run(node, "plan diff cli@1 cli@2")
     assert run(node, "plan diff cli").splitlines() == [
         *("--- cli@1", "+++ cli@2", "@@ -3,6 +3,6 @@", "   n: {type: integer}", " steps:", "   - name: idle"),
-        *("-result: \"'hi ' + params.who\"", "+result: \"'ho ' + params.who\"", " ", " edition: 2028"),
+        *("-result: \"'hi ' + params.who\"", "+result: \"'ho ' + params.who\""),
     ]
     assert run(node, "plan diff cli@2 cli") == ""
 

@@ -5,7 +5,7 @@ import inspect
 import os
 
 import pytest
-from guarded_plans import new_plan
+from unprefixed import new_plan
 
 from hive_orchestration import (
     TaskEvent,

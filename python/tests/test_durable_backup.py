@@ -9,7 +9,7 @@ from hive_orchestration.testing import Server
 
 
 def greeting(word):
-    return f"edition: 2028\nsteps: [{{name: who, wait: {{signal: name}}}}]\nresult: \"'{word} ' + steps.who.json\"\n"
+    return f"steps: [{{name: who, wait: {{signal: name}}}}]\nresult: \"'{word} ' + steps.who.json\"\n"
 
 
 def test_a_restored_node_continues_a_function_and_its_called_definition(tmp_path):

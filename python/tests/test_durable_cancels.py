@@ -153,7 +153,7 @@ def test_a_total_timeout_lets_the_function_undo_things(tmp_path):
 
 @only_plain
 def test_a_cancel_of_all_steps_spares_the_cleanup_of_a_called_plan_until_that_plan_gets_one(scene):
-    text = "edition: 2028\nsteps: [{name: work, type: nobody}]\nfinally: [{name: clean, type: cleaner}]"
+    text = "steps: [{name: work, type: nobody}]\nfinally: [{name: clean, type: cleaner}]"
     scene.client.define_plan("inner.yaml", name="inner", text=text)
 
     @scene.workflow

@@ -261,7 +261,7 @@ def test_a_child_is_a_typed_function_a_type_an_array_or_a_plan(scene):
 
 def test_a_child_can_be_a_stored_definition(scene):
     for word in ("hello", "bye"):
-        text = f"edition: 2028\nparams:\n  who: world\nsteps:\n  - name: idle\nresult: \"'{word} ' + params.who\"\n"
+        text = f"params:\n  who: world\nsteps:\n  - name: idle\nresult: \"'{word} ' + params.who\"\n"
         scene.client.define_plan("greet.yaml", name="greet", text=text)
 
     @scene.workflow

@@ -7,8 +7,7 @@ import re
 from datetime import timedelta
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 from waiting_for import SECONDS
 
 import hive_orchestration as hive

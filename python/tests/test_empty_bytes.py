@@ -3,8 +3,7 @@
 from typing import Optional
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task, workflow
+from unprefixed import new_plan, task, workflow
 from waiting_for import SECONDS
 
 from hive_orchestration import Context, TaskFailedError, Worker

@@ -6,9 +6,8 @@ from typing import Optional
 
 import pytest
 from file_rig import Rig
-from guarded_plans import new_plan
 from raw_http import ask
-from unprefixed import task, workflow
+from unprefixed import new_plan, task, workflow
 from waiting_for import eventually
 
 from hive_orchestration import (

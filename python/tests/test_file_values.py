@@ -6,9 +6,8 @@ from dataclasses import dataclass
 
 import pytest
 from file_rig import MIB, Rig
-from guarded_plans import new_plan
 from raw_http import ask
-from unprefixed import task, workflow
+from unprefixed import new_plan, task, workflow
 
 from hive_orchestration import Context, File, InvalidArgumentError, TaskFailedError, Worker
 from hive_orchestration.files.listing import check_listing

@@ -7,8 +7,7 @@ import sys
 import threading
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import new_app, task
+from unprefixed import new_app, new_plan, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, TaskError, get_client, get_task

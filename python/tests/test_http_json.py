@@ -4,7 +4,6 @@ import json
 from contextlib import closing
 
 import pytest
-from guarded_plans import guarded
 from raw_http import NodeUsage, ask, event_stream, hivectl, port_of
 from webhook_receiver import Receiver
 
@@ -29,7 +28,7 @@ def task_with(payload, **more):
 
 
 def plan_with(payload):
-    head = json.dumps(guarded({"name": "p"}))[:-1]
+    head = json.dumps({"name": "p"})[:-1]
     return f'{{"document": {head}, "steps": [{{"name": "a", "task": {task_with(payload)}}}]}}}}'
 
 

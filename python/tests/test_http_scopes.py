@@ -10,11 +10,10 @@ from typing import Any
 import pytest
 from api_document import Connection
 from cluster import Cluster
-from guarded_plans import new_plan
 from message_session import Events, Function
 from raw_http import ask, port_of, request
 from token_calls import Caller
-from unprefixed import task
+from unprefixed import new_plan, task
 
 import hive_orchestration as hive
 from hive_orchestration.testing import Server

@@ -6,7 +6,6 @@ import time
 from typing import Any, List, Mapping
 
 import pytest
-from guarded_plans import guarded
 from programs import hivectl
 from unprefixed import new_app
 from waiting_for import eventually
@@ -195,8 +194,8 @@ def test_a_plan_waits_for_its_limits(hive_server: Server) -> None:
     client = hive_server.client
     client.set_limit("deploy", max_running=1)
     steps = [{"name": "a", "task_type": "call"}]
-    first = client.submit_plan(guarded(steps), limits=["deploy"])
-    second = client.submit_plan(guarded({"steps": steps, "limits": [{"name": "deploy"}]}))
+    first = client.submit_plan(steps, limits=["deploy"])
+    second = client.submit_plan({"steps": steps, "limits": [{"name": "deploy"}]})
     assert client.get_execution_plan_status(second.plan_id).status == "waiting"
     client.cancel_plan(first.plan_id)
     assert client.get_execution_plan_status(second.plan_id).status == "running"
@@ -224,7 +223,7 @@ def test_many_tasks_are_changed_at_once(hive_server: Server) -> None:
     )
     assert client.stop_bulk_change(slow["id"])["is_stopped"]
     assert [change["id"] for change in client.list_bulk_changes()] == [slow["id"], moved["id"], tried["id"]]
-    plan = client.submit_plan(guarded([{"name": "a", "task_type": "other"}]))
+    plan = client.submit_plan([{"name": "a", "task_type": "other"}])
     assert end_of(client.start_bulk_change("cancel", plan_id=plan.plan_id)["id"])["changed"] == 1
     purged = client.start_bulk_change("purge", queue="day", finished_after="1h", finished_before="1h")
     assert end_of(purged["id"])["changed"] == 0
@@ -247,10 +246,10 @@ def test_a_full_queue_refuses_tasks(hive_server: Server) -> None:
 def test_there_is_one_plan_of_a_unique_key(hive_server: Server) -> None:
     client = hive_server.client
     steps = [{"name": "a", "task_type": "call"}]
-    first = client.submit_plan(guarded(steps), unique="deploy")
-    assert client.submit_plan(guarded(steps), unique="deploy").plan_id == first.plan_id
+    first = client.submit_plan(steps, unique="deploy")
+    assert client.submit_plan(steps, unique="deploy").plan_id == first.plan_id
     with pytest.raises(AlreadyExistsError):
-        client.submit_plan(guarded(steps), unique={"key": "deploy", "on_conflict": "reject"})
+        client.submit_plan(steps, unique={"key": "deploy", "on_conflict": "reject"})
 
 
 def test_small_tasks_do_not_starve_a_large_one(hive_server: Server) -> None:

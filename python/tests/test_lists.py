@@ -4,7 +4,6 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Callable
 
 import pytest
-from guarded_plans import guarded
 
 from hive_orchestration import FailedPreconditionError
 from hive_orchestration.testing import Server
@@ -37,7 +36,7 @@ def test_tasks_are_found_by_part_of_a_label_value(hive_server: Server) -> None:
 
 def test_plans_are_found_by_name_and_time(hive_server: Server) -> None:
     client = hive_server.client
-    ids = [client.submit_plan(guarded({"name": name, "steps": [{"name": "a"}]})).plan_id for name in ("one", "two")]
+    ids = [client.submit_plan({"name": name, "steps": [{"name": "a"}]}).plan_id for name in ("one", "two")]
     client.cancel_plan(ids[0])
     assert [plan.id for plan in client.list_plans(oldest_first=True, created_after=HOUR)] == ids
     assert [plan.id for plan in client.list_plans(name_contains="TW")] == ids[1:]
@@ -68,7 +67,7 @@ def test_a_change_that_expects_a_revision_is_made_only_if_nothing_has_changed(hi
     client.cancel_task(task)
     check(shown, lambda revision: client.delete_task(task, expected_revision=revision))
 
-    plan = client.submit_plan(guarded([{"name": "a"}])).plan_id
+    plan = client.submit_plan([{"name": "a"}]).plan_id
 
     def status() -> Any:
         return client.get_execution_plan_status(plan)

@@ -4,10 +4,9 @@ import itertools
 import json
 
 import pytest
-from guarded_plans import new_plan
 from programs import running
 from raw_http import ask
-from unprefixed import new_app, task
+from unprefixed import new_app, new_plan, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import InvalidArgumentError, TaskError, TaskFailedError, Worker

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 from cluster import Cluster
-from guarded_plans import plan_file
 from programs import ended_task, hivectl, running
 from raw_http import ask
 from unprefixed import task, workflow
@@ -109,7 +108,7 @@ def test_a_file_with_a_wrong_retention_is_refused(node: Server, tmp_path: Path, 
 
 def test_a_plan_has_one_retention_which_its_rerun_keeps(node: Server, tmp_path: Path) -> None:
     file = tmp_path / "report.yaml"
-    file.write_text(plan_file("steps: [{name: a}]"))
+    file.write_text("steps: [{name: a}]")
     brief = data(node, "plan", "submit", str(file), "--keep-completed", "1s")["plan_id"]
     data(node, "apply", "-f", str(file))
     plan = data(node, "plan", "run", "report", "--keep-completed", "1h")["plan_id"]
@@ -136,7 +135,7 @@ def test_each_command_stores_the_time_of_each_outcome(node: Server, tmp_path: Pa
         return [holder["retention"][f"{outcome}_ms"] // HOUR_MS for outcome in ("completed", "failed", "canceled")]
 
     file = tmp_path / "kept.yaml"
-    file.write_text(plan_file("steps: [{name: a}]"))
+    file.write_text("steps: [{name: a}]")
     data(node, "apply", "-f", str(file))
     assert stored_by("plan submit --keep-completed 1h --keep-failed 2h --keep-canceled 3h", str(file)) == [1, 2, 3]
     for command in (

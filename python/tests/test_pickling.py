@@ -5,8 +5,7 @@ import pickle
 from datetime import date
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 
 from hive_orchestration import Client, Worker, get_task, set_client
 

@@ -4,20 +4,19 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from guarded_plans import plan_file
 from outgoing_peers import hivectl
 from raw_http import ask
 
 from hive_orchestration import AlreadyExistsError, InvalidArgumentError
 from hive_orchestration.testing import Server
 
-GREET = plan_file("""\
+GREET = """\
 params:
   who: {required: true}
 steps:
   - {name: idle}
 result: "'hello ' + params.who"
-""")
+"""
 
 
 @pytest.fixture(scope="module")
@@ -52,7 +51,7 @@ def test_a_file_is_submitted_once_with_its_arguments_and_named_after_its_path(no
 )
 def test_the_node_reports_a_mistake_as_hivectl_does(node, tmp_path, text):
     path = tmp_path / "bad.yaml"
-    path.write_text(text and plan_file(text))
+    path.write_text(text)
     with pytest.raises(InvalidArgumentError) as refused:
         node.client.check_plan_file(path)
     assert refused.value.message.startswith(f"{path}:")
@@ -61,9 +60,7 @@ def test_the_node_reports_a_mistake_as_hivectl_does(node, tmp_path, text):
 
 def test_a_dry_run_warns_and_checks_arguments_without_submitting(node):
     before = len(node.client.list_plans())
-    checked = node.client.check_plan_file(
-        "w.yaml", text=plan_file("steps: [{name: a, type: t, resources: {fpgas: 1}}]")
-    )
+    checked = node.client.check_plan_file("w.yaml", text="steps: [{name: a, type: t, resources: {fpgas: 1}}]")
     assert (checked.step_count, checked.document["name"]) == (1, "w")
     assert "fpgas" in checked.warnings[0]
     assert node.client.check_plan_file("g.yaml", text=GREET).document["parameters"][0]["is_required"]
@@ -78,26 +75,22 @@ def test_a_yaml_body_is_the_file_and_the_query_has_the_rest(node):
     made = ask(node, "POST", '/plan_files?name=g.yaml&arguments={"who":"web"}', GREET, yaml)
     assert made.status == 201
     assert node.client.get_task(json.loads(made.content)["plan_id"], wait=30).result == "hello web"
-    refused = json.loads(ask(node, "POST", "/plan_files?is_dry_run", plan_file("steps:\n- nmae: a\n"), yaml).content)
+    refused = json.loads(ask(node, "POST", "/plan_files?is_dry_run", "steps:\n- nmae: a\n", yaml).content)
     assert refused["detail"].startswith("plan:2: steps[0].nmae: ")
     assert json.loads(ask(node, "POST", "/definitions?name=web", GREET, yaml).content)["definition"]["version"] == 1
 
 
 def test_the_node_reads_only_the_files_that_it_is_sent(node, tmp_path):
     child = tmp_path / "child.yaml"
-    child.write_text(plan_file("steps: [{name: a}]\nresult: \"'from disk'\"\n"))
+    child.write_text("steps: [{name: a}]\nresult: \"'from disk'\"\n")
     parent = "steps: [{name: c, plan: child.yaml}]\nresult: steps.c.json\n"
     for text in (parent, parent.replace("child.yaml", str(child))):
         with pytest.raises(InvalidArgumentError, match=r"parent\.yaml:1: steps\[0\]\.plan: .*includes"):
-            node.client.submit_plan_file(tmp_path / "parent.yaml", text=plan_file(text))
-    sent = {str(child): plan_file("steps: [{name: a}]\nresult: \"'sent'\"\n")}
+            node.client.submit_plan_file(tmp_path / "parent.yaml", text=text)
+    sent = {str(child): "steps: [{name: a}]\nresult: \"'sent'\"\n"}
+    assert node.client.submit_plan_file(tmp_path / "parent.yaml", text=parent, includes=sent).result(30) == "sent"
     assert (
-        node.client.submit_plan_file(tmp_path / "parent.yaml", text=plan_file(parent), includes=sent).result(30)
-        == "sent"
-    )
-    assert (
-        node.client.submit_plan_file(tmp_path / "parent.yaml", text=plan_file(parent), includes=[child]).result(30)
-        == "from disk"
+        node.client.submit_plan_file(tmp_path / "parent.yaml", text=parent, includes=[child]).result(30) == "from disk"
     )
 
 
@@ -115,7 +108,7 @@ MANY_STEPS = "steps:\n" + "".join(f"- {{name: s{n}, run: x}}\n" for n in range(1
 )
 def test_a_small_file_that_expands_beyond_the_limit_is_refused(node, text):
     with pytest.raises(InvalidArgumentError, match="too large for the node to read"):
-        node.client.check_plan_file("big.yaml", text=plan_file(text))
+        node.client.check_plan_file("big.yaml", text=text)
 
 
 def test_a_file_larger_than_a_message_is_refused(node):

@@ -4,8 +4,7 @@ import time
 from typing import Any, Dict, List
 
 import pytest
-from guarded_plans import guarded, new_plan
-from unprefixed import new_app
+from unprefixed import new_app, new_plan
 
 from hive_orchestration import FailedPreconditionError, InvalidArgumentError, TaskCanceledError, get_client
 from hive_orchestration.client.handles import Handle
@@ -16,7 +15,7 @@ SECONDS = 10.0
 
 def test_plans_are_listed_and_controlled(hive_server: Server) -> None:
     client = get_client()
-    plan = guarded([{"name": "a"}, {"name": "b", "needs": ["a"]}])
+    plan = [{"name": "a"}, {"name": "b", "needs": ["a"]}]
     first, second = (client.submit_plan(plan, title=title) for title in "xy")
     assert [plan.id for plan in client.list_plans()] == [second.plan_id, first.plan_id]
     assert [plan.id for plan in client.list_plans(limit=1)] == [second.plan_id]
@@ -58,7 +57,7 @@ def test_a_failed_step_ends_or_spares_the_others(hive_server: Server) -> None:
 
 def test_dependencies_tell_what_is_missing(hive_server: Server) -> None:
     client = get_client()
-    created = client.submit_plan(guarded([{"name": "a"}, {"name": "b"}, {"name": "c", "needs": ["a", "b"]}]))
+    created = client.submit_plan([{"name": "a"}, {"name": "b"}, {"name": "c", "needs": ["a", "b"]}])
     steps = {step.name: step.id for step in client.get_plan_steps(created.plan_id)}
     checked = client.check_subtask_dependencies_batch(steps.values())
     assert [bool(checked[steps[name]]) for name in "abc"] == [True, True, False]
@@ -93,7 +92,7 @@ def test_a_plan_decides_and_asks(hive_server: Server) -> None:
         ],
     }
     client = get_client()
-    created = client.submit_plan(guarded(plan))
+    created = client.submit_plan(plan)
     ask = next(step for step in client.get_plan_steps(created.plan_id) if step.name == "ask")
     client.update_task_status(ask.id, "completed", {"name": "Carol"})
     with app:
@@ -122,18 +121,18 @@ def test_a_matrix_leaves_out_and_adds_combinations_and_a_step_without_work_joins
     }
     plain = {"name": "plain", "task_type": "test", "payload": {"on": "${{ text }}"}}
     client = get_client()
-    created = client.submit_plan(guarded([matrix, plain, {"name": "all", "needs": ["test", "plain"], "task": {}}]))
+    created = client.submit_plan([matrix, plain, {"name": "all", "needs": ["test", "plain"], "task": {}}])
     with app:
         assert client.get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"
     assert sorted(tested) == ["${{ text }}", "beos 2.7", "linux 3.9"]
     with pytest.raises(InvalidArgumentError, match="only applies to arrays"):
-        client.submit_plan(guarded([{**plain, "exclude": {"os": "mac"}}]))
+        client.submit_plan([{**plain, "exclude": {"os": "mac"}}])
 
 
 def test_a_cancel_leaves_what_runs_after_it_unless_told(hive_server: Server) -> None:
     client = get_client()
     steps = [{"name": "a"}, {"name": "clean", "needs": ["a"], "trigger": "always"}]
-    plan = client.submit_plan(guarded(steps))
+    plan = client.submit_plan(steps)
     client.cancel_plan(plan.plan_id)
     assert client.get_execution_plan_status(plan.plan_id).status == "canceling"
     client.cancel_plan(plan.plan_id, with_all=True)
@@ -147,7 +146,7 @@ def test_steps_and_items_are_answered_and_explained_by_name(hive_server: Server)
         {"name": "eu/west", "condition": "1 < 2", **asks},
         {"name": "each", "items": ["a"], "failure_condition": "item == 'a'", **asks},
     ]
-    plan = client.submit_plan(guarded({"steps": steps, "result": "steps['eu/west'].json.data"})).plan_id
+    plan = client.submit_plan({"steps": steps, "result": "steps['eu/west'].json.data"}).plan_id
     assert client.explain_step(plan, "eu/west").expressions[0]["value"] == "true"
     assert client.answer_step(plan, "eu/west", data="text", message="fine", answered_as="eve")["status"] == "completed"
     with pytest.raises(FailedPreconditionError, match="as eve: fine"):
@@ -169,5 +168,5 @@ def test_a_refusal_by_the_rules_names_the_step_as_it_was_written(
     steps[0]["needs"] = [steps[-1]["name"]]  # so the node sorts it last
     steps[position]["task"]["limits"] = [{"name": "two", "units": 9}]
     with pytest.raises(InvalidArgumentError) as refused:
-        hive_server.client.submit_plan(guarded({"steps": steps}))
+        hive_server.client.submit_plan({"steps": steps})
     assert refused.value.field.startswith(f"steps[{position}].task.limits")

@@ -3,9 +3,8 @@
 import re
 
 import pytest
-from guarded_plans import new_plan, plan_file
 from programs import hivectl
-from unprefixed import new_app, task, workflow
+from unprefixed import new_app, new_plan, task, workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, Worker
@@ -25,7 +24,7 @@ def plan_text(name, fpgas):
 
 
 def written(folder, name, text):
-    (folder / name).write_text(plan_file(text) if "steps:" in text else text)
+    (folder / name).write_text(text)
     return str(folder / name)
 
 

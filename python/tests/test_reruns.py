@@ -3,7 +3,6 @@
 import pytest
 from cluster import Cluster
 from file_rig import Rig
-from guarded_plans import plan_file
 from waiting_for import eventually
 
 from hive_orchestration import Client
@@ -32,7 +31,7 @@ result: steps.join.output
 
 @pytest.fixture
 def rig(tmp_path):
-    (tmp_path / "shout.yaml").write_text(plan_file(SHOUT))
+    (tmp_path / "shout.yaml").write_text(SHOUT)
     (tmp_path / "in.txt").write_text("hi\n")
     with Server() as node, Rig([node], tmp_path) as made:
         made.start_worker()
@@ -88,9 +87,7 @@ finally: [{name: tidy, run: rm -f $RUNS.db}]
 def test_the_node_reads_included_files_from_the_request(rig):
     client = Client(rig.nodes[0].url)
     text = "steps: [{name: a, plan: lib/child.yaml}]"
-    created = client.submit_plan_file(
-        "ci/main.yaml", text=plan_file(text), includes={"ci/lib/child.yaml": plan_file("steps: [{name: b}]")}
-    )
+    created = client.submit_plan_file("ci/main.yaml", text=text, includes={"ci/lib/child.yaml": "steps: [{name: b}]"})
     assert client.get_execution_plan_status(created.plan_id, wait=20).status == "completed"
     client.close()
 

@@ -8,9 +8,8 @@ from contextlib import closing, contextmanager
 
 import pytest
 from cluster import Cluster
-from guarded_plans import new_plan, plan_file
 from programs import hivectl, running
-from unprefixed import new_app, task, workflow
+from unprefixed import new_app, new_plan, task, workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, Context, InvalidArgumentError, Worker
@@ -31,7 +30,7 @@ def process_worker(node, name, *options):
 
 
 def submit(node, folder, text, *options):
-    (folder / "plan.yaml").write_text(plan_file(text))
+    (folder / "plan.yaml").write_text(text)
     return hivectl(node, "plan", "submit", str(folder / "plan.yaml"), *options)
 
 

@@ -3,7 +3,6 @@
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from guarded_plans import guarded
 
 from hive_orchestration import (
     AlreadyExistsError,
@@ -42,7 +41,7 @@ def test_cron_lines_have_a_time_zone_and_tell_of_surprises(hive_server: Server) 
 def test_a_schedule_can_make_a_plan(hive_server: Server) -> None:
     client = hive_server.client
     steps = [{"name": "fetch", "task_type": "a"}, {"name": "count", "task_type": "b", "needs": ["fetch"]}]
-    client.set_schedule("report", plan=guarded(steps), cron=["@monthly", "@weekly"], time_zone="Asia/Kathmandu")
+    client.set_schedule("report", plan=steps, cron=["@monthly", "@weekly"], time_zone="Asia/Kathmandu")
     (plan_id,) = client.trigger_schedule("report")
     assert client.get_execution_plan_status(plan_id).step_count == 2
 

@@ -10,9 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from guarded_plans import new_plan
 from raw_http import ask
-from unprefixed import new_app, task, workflow
+from unprefixed import new_app, new_plan, task, workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, Context, File, InvalidArgumentError, PermissionDeniedError, Worker, set_client

@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task, workflow
+from unprefixed import new_plan, task, workflow
 
 from hive_orchestration import InvalidArgumentError, TaskFailedError, Worker, get_client
 from hive_orchestration.durable.api.children import child_of

@@ -10,7 +10,6 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from guarded_plans import plan_file
 
 from hive_orchestration.messages.exchange import change, get
 from hive_orchestration.testing import find_program
@@ -204,7 +203,7 @@ def create(server, how, case):
         return server.client.create_task("a", **keywords)
     if how == "hivectl":
         return hivectl(server, "task", "create", "--type", "a", *options.split())["task_id"]
-    (server.folder / "plan.yaml").write_text(plan_file(f"steps: [{{name: a, type: a, {step}}}]"))
+    (server.folder / "plan.yaml").write_text(f"steps: [{{name: a, type: a, {step}}}]")
     return hivectl(server, "plan", "submit", "plan.yaml")["first_step_task_id"]
 
 

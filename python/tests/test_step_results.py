@@ -6,8 +6,7 @@ from dataclasses import dataclass
 from datetime import date
 
 import pytest
-from guarded_plans import guarded, new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 
 from hive_orchestration import (
     Context,
@@ -251,14 +250,14 @@ def test_the_result_of_a_plan_is_its_expression_or_its_last_step(plan):
         {"name": "b", "task_type": "same", "payload": {"value": 2}},
         {"name": "tidy", "task_type": "same", "payload": {"value": 3}, "is_finally": True},
     ]
-    assert submit_plan(guarded(steps)).result(SECONDS) == 2
-    assert submit_plan(guarded({"steps": steps, "result": "steps.a.json + 10"})).result(SECONDS) == 11
-    assert submit_plan(guarded({"steps": steps, "targets": ["a"]})).result(SECONDS) == 1
+    assert submit_plan(steps).result(SECONDS) == 2
+    assert submit_plan({"steps": steps, "result": "steps.a.json + 10"}).result(SECONDS) == 11
+    assert submit_plan({"steps": steps, "targets": ["a"]}).result(SECONDS) == 1
     with pytest.raises(InvalidArgumentError, match="no step named 'c'"):
-        submit_plan(guarded(steps)).result(SECONDS, step="c")
+        submit_plan(steps).result(SECONDS, step="c")
 
     async def main():
-        return await (await submit_plan(guarded(steps))).result_async(SECONDS, step="a")
+        return await (await submit_plan(steps)).result_async(SECONDS, step="a")
 
     assert asyncio.run(main()) == 1
 
@@ -304,7 +303,7 @@ def test_a_plan_without_a_result_raises(plan):
     with pytest.raises(TaskFailedError, match="negative") as failed:
         plan.submit().result(SECONDS)
     assert failed.value.task["step_name"] == "square"
-    waiting = submit_plan(guarded([{"name": "nobody runs this"}]))
+    waiting = submit_plan([{"name": "nobody runs this"}])
     with pytest.raises(DeadlineExceededError):
         waiting.result(0.05)
     get_client().cancel_plan(waiting.plan_id)

@@ -3,9 +3,8 @@
 import asyncio
 
 import pytest
-from guarded_plans import guarded, new_plan
 from raw_http import hivectl
-from unprefixed import new_app
+from unprefixed import new_app, new_plan
 
 from hive_orchestration import FailedPreconditionError, InvalidArgumentError, NotFoundError, get_client
 
@@ -90,7 +89,7 @@ def test_a_rerun_reuses_results_and_is_idempotent(calls):
 
 
 def test_a_running_plan_cannot_be_rerun(hive_server):
-    created = get_client().submit_plan(guarded([{"name": "a"}]))
+    created = get_client().submit_plan([{"name": "a"}])
     with pytest.raises(FailedPreconditionError, match="the plan is running"):
         get_client().rerun_plan(created.plan_id, all_steps=True)
 
@@ -101,8 +100,8 @@ def test_sub_plans_nest_16_deep_and_share_named_documents(hive_server):
         outer = new_plan()
         outer.sub_plan("a", plan)
         plan = outer.document()
-    leaf = guarded([{"name": "b", "task": {}}])
-    created = get_client().submit_plan(guarded({**plan, "sub_plans": [{"name": "leaf", "document": leaf}]}))
+    leaf = [{"name": "b", "task": {}}]
+    created = get_client().submit_plan({**plan, "sub_plans": [{"name": "leaf", "document": leaf}]})
     assert created.step_count == 1
     assert get_client().get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"
     assert len(get_client().list_plans()) == 17

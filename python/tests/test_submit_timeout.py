@@ -12,10 +12,9 @@ import pytest
 from cluster import Cluster, free_ports
 from fake_node import FakeNode
 from frozen_node import frozen
-from guarded_plans import new_plan
 from slow_proxy import SlowProxy
 from test_interrupted_creates import in_background
-from unprefixed import task
+from unprefixed import new_plan, task
 from waiting_for import SECONDS
 
 from hive_orchestration import Client, File, InvalidArgumentError, UnavailableError, set_submit_timeout

@@ -3,8 +3,7 @@
 from datetime import UTC, date, datetime
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 
 from hive_orchestration import InvalidArgumentError, Worker, create_task, get_client, get_task
 from hive_orchestration.messages.exchange import get

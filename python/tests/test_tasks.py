@@ -7,8 +7,7 @@ import time
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import task, new_plan
 
 from hive_orchestration import (
     Client,

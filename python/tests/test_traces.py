@@ -5,7 +5,6 @@ import os
 import subprocess
 
 import pytest
-from guarded_plans import plan_file
 from outgoing_peers import Peer, api, endpoint, eventually, hivectl, metrics, program, reply
 
 from hive_orchestration.testing import Server
@@ -126,7 +125,7 @@ def test_a_process_gets_the_flags_and_tracestate_that_hivectl_had(node):
 @pytest.mark.usefixtures("worker")
 def test_each_run_of_a_retried_plan_has_spans_of_its_own(node, collector, tmp_path):
     (tmp_path / "plan.yaml").write_text(
-        plan_file("name: nightly\nsteps: [{name: a, run: 'exit 64'}, {name: b, needs: a, run: 'true'}]")
+        "name: nightly\nsteps: [{name: a, run: 'exit 64'}, {name: b, needs: a, run: 'true'}]"
     )
     plan = json.loads(hivectl(node, "-o", "json", "plan", "submit", "--wait", str(tmp_path / "plan.yaml")).stdout)["id"]
     eventually(lambda: any("plan nightly" in names for names in names_by_post(collector)))

@@ -1,7 +1,6 @@
 """A call names its function's module, so that a worker notices another module's function of the same name."""
 
-from guarded_plans import new_plan
-from unprefixed import new_app, task, workflow
+from unprefixed import new_app, new_plan, task, workflow
 from waiting_for import SECONDS
 
 from hive_orchestration import Context, create_task, get_client, get_task

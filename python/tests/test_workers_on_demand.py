@@ -158,7 +158,6 @@ def test_demand_counts_the_items_and_first_steps_that_are_due_soon(node, tmp_pat
             -(-count // 5),
         )
     (tmp_path / "plan.yaml").write_text("""
-edition: 2028
 name: fan
 steps:
   - {name: one, run: 'true'}

@@ -10,6 +10,11 @@ def new_app(name="app", **options):
     return Hive(name, **options)
 
 
+def new_plan(name="", **options):
+    """Like ``app.plan`` on a fresh app."""
+    return new_app().plan(name, **options)
+
+
 def task(name="", /, **options):
     """Like ``app.task`` on a fresh app, but the type has no prefix. Run it with ``Worker(tasks=[...])``."""
     return new_app().task(name, **_DEFAULTS | options)

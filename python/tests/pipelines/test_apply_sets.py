@@ -87,7 +87,7 @@ def test_a_definition_that_another_set_uses_is_not_pruned(rig, options):
     write_team(rig, "a")
     for text, user in (
         ("schedules: {b: {every: 1000h, definition: shared}}", "the schedule b starts it"),
-        ("edition: 2028\nsteps: [{name: s, plan: {definition: shared}}]", "the definition b@1 includes it"),
+        ("steps: [{name: s, plan: {definition: shared}}]", "the definition b@1 includes it"),
     ):
         apply(rig, rig.write("b.yaml", text), "--set=b", "--prune")
         assert user in refusal(rig, "a", "--prune", *options)

@@ -3,8 +3,8 @@
 import pytest
 from cluster import free_ports
 from file_rig import Rig
-from guarded_plans import new_plan
 from test_background_processes import OUTLIVE
+from unprefixed import new_plan
 from waiting_for import SECONDS, eventually, is_alive
 
 from hive_orchestration.testing import Server

@@ -5,8 +5,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from file_rig import Rig
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker

@@ -8,8 +8,7 @@ from typing import Any
 
 import pytest
 from file_rig import Rig
-from guarded_plans import new_plan
-from unprefixed import task, workflow
+from unprefixed import new_plan, task, workflow
 from waiting_for import SECONDS
 
 from hive_orchestration import Context, InvalidArgumentError, Worker, current_context

@@ -4,8 +4,7 @@ import json
 
 import pytest
 from file_rig import Rig
-from guarded_plans import new_plan
-from unprefixed import new_app, task
+from unprefixed import new_app, new_plan, task
 from waiting_for import SECONDS
 
 from hive_orchestration import Worker

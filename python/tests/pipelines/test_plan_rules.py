@@ -9,8 +9,7 @@ import urllib.request
 import pytest
 from cluster import Cluster
 from file_rig import Rig
-from guarded_plans import FLAGS, new_plan
-from unprefixed import new_app
+from unprefixed import new_app, new_plan
 from waiting_for import eventually
 
 from hive_orchestration.testing import Server
@@ -57,7 +56,7 @@ def test_a_file_cannot_name_another_edition_or_turn_strict_off(shared):
     steps = listed(a={})
     ended = shared.try_ctl("plan", "submit", "--dry-run", shared.write("later.yaml", f"{steps}edition: 2030"))
     assert ended.returncode != 0
-    assert re.search(r":2: edition: must be .*2028, not '2030'", ended.stderr)
+    assert re.search(r":2: edition: cannot be '2030'", ended.stderr)
     assert ":2: strict: " in refusal(shared, "strict: false\n" + steps)
     assert "steps[0].plan.strict: " in refusal(shared, listed(a={"plan": {"strict": False, "steps": [{"name": "b"}]}}))
 
@@ -72,7 +71,7 @@ def test_a_file_cannot_name_another_edition_or_turn_strict_off(shared):
 def test_a_command_must_leave_room_for_the_features_that_its_plan_adds(shared, head, count, added):
     def submit(features):
         task = {"type": "process", "payload": {"argv": ["true"]}, "worker_features": [f"f{i}" for i in range(features)]}
-        return post(shared, "plans", {"document": {**FLAGS, **head, "steps": [{"name": "a", "task": task}]}})
+        return post(shared, "plans", {"document": {**head, "steps": [{"name": "a", "task": task}]}})
 
     assert re.search(f"at most 15 entries, because .* adds '{added}'", submit(count)["detail"])
     shared.ctl("plan", "cancel", submit(count - 1)["plan_id"])
@@ -287,7 +286,10 @@ def test_the_rules_hold_however_the_plan_is_started(shared):
         eventually(lambda: (runs := shared.folder / "runs").exists() and runs.read_text(), "the step runs")
         (plan,) = shared.runs()
         shared.wait(plan)
-        assert shared.json("plan", "status", plan)["spec"].items() >= FLAGS.items()
+        spec = shared.json("plan", "status", plan)["spec"]
+        assert all(
+            spec[name] for name in ("is_strict", "has_guarded_steps", "has_hermetic_cache", "has_guarded_inputs")
+        )
         return plan
 
     assert "detail" not in post(shared, "plan_files", {"file": {"text": path.read_text()}})

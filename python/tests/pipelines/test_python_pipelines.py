@@ -5,9 +5,8 @@ import runpy
 import sys
 
 import pytest
-from guarded_plans import new_plan
 from programs import running, shell
-from unprefixed import task
+from unprefixed import new_plan, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, File, InvalidArgumentError, TaskFailedError, Worker
@@ -61,8 +60,8 @@ def test_items_keep_their_names_records_and_files_and_only_a_new_one_runs(hive_s
 
 
 def test_a_forecast_takes_a_plan_file_with_parameters_and_includes(hive_server):
-    text = "{edition: 2028, params: {go: {default: true}}, steps: [{name: a, if: params.go, plan: inner.yaml}]}"
-    includes = {"inner.yaml": "edition: 2028\nsteps: [{name: b, run: ls, cache: true}]"}
+    text = "{params: {go: {default: true}}, steps: [{name: a, if: params.go, plan: inner.yaml}]}"
+    includes = {"inner.yaml": "steps: [{name: b, run: ls, cache: true}]"}
     for go, outcome in ((True, "run"), (False, "skip")):
         forecast = hive_server.client.forecast_plan("a.yaml", params={"go": go}, text=text, includes=includes)
         assert forecast.steps[0].outcome == outcome
@@ -106,7 +105,6 @@ def test_a_plan_fails_inside_a_pipe(rig):
 def test_a_rerun_can_keep_an_approval(rig):
     client = rig.nodes[0].client
     text = """
-        edition: 2028
         params: {v: {default: 1}}
         steps: [{name: ok, wait: {approval: {prompt: Ship}}}, {name: ship, needs: ok, run: "echo ${{ params.v }}"}]
     """

@@ -4,7 +4,6 @@ import json
 from urllib.request import Request, urlopen
 
 import pytest
-from guarded_plans import FLAGS
 from unprefixed import workflow
 
 from hive_orchestration import Worker
@@ -115,7 +114,7 @@ def test_a_rerun_notices_each_field_that_changes_the_work(rig):
 def test_a_source_hash_counts_only_if_both_plans_have_one(rig):
     def document(source_hash):
         task = {"type": "process", "payload": {"argv": ["true"]}, "cache": {"source_hash": source_hash}}
-        return {"document": {**FLAGS, "steps": [{"name": "a", "task": task}]}}
+        return {"document": {"steps": [{"name": "a", "task": task}]}}
 
     def post(path, body):
         request = Request(

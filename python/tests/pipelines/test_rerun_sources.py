@@ -3,8 +3,7 @@
 import json
 
 from file_rig import Rig
-from guarded_plans import new_plan
-from unprefixed import task
+from unprefixed import new_plan, task
 from waiting_for import SECONDS
 
 from hive_orchestration import Worker

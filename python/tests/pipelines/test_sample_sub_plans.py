@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 from cluster import Cluster
 from file_rig import Rig
-from guarded_plans import new_plan
-from unprefixed import new_app
+from unprefixed import new_app, new_plan
 from waiting_for import eventually
 
 from hive_orchestration import InvalidArgumentError

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 from file_rig import program
-from guarded_plans import FLAGS
 from waiting_for import eventually
 
 FAILING = "steps: [{name: a, run: 'echo half > part; exit 1', outputs: {out: out}, retry: {max_attempts: 1}}]"
@@ -91,7 +90,7 @@ def test_a_command_must_leave_room_for_the_features_that_it_gets(bare_rig):
     def submit(*more):
         features = [*(f"f{number}" for number in range(13)), *more]
         task = {"type": "process", "payload": {"argv": ["true"]}, "worker_features": features}
-        document = {**FLAGS, "steps": [{"name": "a", "task": task}]}
+        document = {"steps": [{"name": "a", "task": task}]}
         return post(bare_rig, "/plans", {"document": document})["plan_id"]
 
     with pytest.raises(urllib.error.HTTPError) as refusal:

@@ -5,7 +5,6 @@ import urllib.error
 import urllib.request
 
 import pytest
-from guarded_plans import FLAGS
 from waiting_for import eventually
 
 ONCE = "failure_policy: continue\ndefaults: {retry: {max_attempts: 1}}\n"
@@ -18,7 +17,7 @@ def states(steps):
 
 
 def post_plan(rig, task):
-    body = {"document": {**FLAGS, "steps": [{"name": "a", "task": {"type": "process", **task}}]}}
+    body = {"document": {"steps": [{"name": "a", "task": {"type": "process", **task}}]}}
     request = urllib.request.Request(
         f"{rig.nodes[0].url}/api/v1/plans", json.dumps(body).encode(), {"Content-Type": "application/json"}
     )
@@ -115,7 +114,7 @@ def test_mistakes_that_give_wrong_results_are_refused(bare_rig):
         "also runs if": "steps: [{name: a, wait: {approval: true}, allow_failure: true}, {name: b, needs: a}]",
     }
     for problem, keys in plans.items():
-        for form in ("{edition: 2028, %s}", "{edition: 2028, steps: [{name: inner, plan: {%s}}]}"):
+        for form in ("{%s}", "{steps: [{name: inner, plan: {%s}}]}"):
             ended = bare_rig.try_ctl("plan", "submit", bare_rig.write("wrong.yaml", form % keys))
             assert ended.returncode != 0
             assert all(part in ended.stderr for part in ("wrong.yaml:1", problem)), ended.stderr
