@@ -147,7 +147,6 @@ test("runs whose step keeps timing out are one error, wait for an operator, and 
     const tries = Array.from({ length: 10 }, (_, at) => ({
       record: {
         key: key("step", "mail"),
-        arguments: { user },
         step: { ...step, try_number: at + 1, message: `no answer for user ${user}` },
       },
     }));
@@ -157,7 +156,7 @@ test("runs whose step keeps timing out are one error, wait for an operator, and 
   const { page, faults } = await show(`/tasks/${ids[0]}`);
   await page.getByLabel("Parking").getByText("when you retry it").waitFor();
   await rowOf(page, "Journal", "needs an operator").getByRole("button").click();
-  await page.getByLabel("Entry mail").getByText('{"user":1}').waitFor();
+  await page.getByLabel("Entry mail").getByText("Tries").waitFor();
   await page.goto(system.node.http);
   await page.getByLabel("Needs attention").getByText("2 mailing runs").waitFor();
   await page.goto(`${system.node.http}/tasks?view=errors&type=mailing`);

@@ -140,6 +140,8 @@ def test_the_cancel_of_an_idle_entity_lets_its_child_finish(scene):
     _, handle = start(scene, send, idle=0.01)
     eventually(lambda: ("idle#2", "completed") in outcomes(handle), "it is idle")
     scene.client.cancel_task(handle.task_id)
+    # An entity that finds its child finished returns before it meets the cancel, and that result counts.
+    eventually(lambda: any(outcome == "canceled" for _, outcome in outcomes(handle)), "it has met the cancel")
     scene.client.resume_queue("mail")
     assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["sent"])
 

@@ -12,6 +12,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, TaskError, get_client, get_task
 from hive_orchestration.worker import final_failures
+from hive_orchestration.worker.background_log import background_log
 
 
 class Lines(logging.Handler):
@@ -48,7 +49,12 @@ def forking_app(**options):
 
 def app_with_hook(lines, **options):
     app = forking_app(**options)
-    app.on_failure(lambda ctx, failure: lines.add("hook", ctx.attempt, repr(failure)))
+
+    @app.on_failure
+    def note(ctx, failure):
+        background_log.flush()  # another thread writes the worker's messages
+        lines.add("hook", ctx.attempt, repr(failure))
+
     return app
 
 

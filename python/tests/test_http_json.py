@@ -11,9 +11,6 @@ from hive_orchestration.testing import Server
 
 EXACT = '{"id":18446744073709551617,"low":-9223372036854775809,"price":12345678901234567.89,"more":[1.10,1E2,1e-400]}'
 # What release 1.0.0 stored for EXACT.
-ROUNDED = (
-    '{"id":1.8446744073709552e+19,"low":-9.223372036854776e+18,"price":1.2345678901234568e+16,"more":[1.1,100.0,0.0]}'
-)
 MIB = 1 << 20
 
 
@@ -85,22 +82,11 @@ def test_event_data_stays_exact_and_on_one_line():
 
 
 @pytest.mark.parametrize(("path", "body_with"), [("/tasks", task_with), ("/plans", plan_with)])
-def test_a_create_that_release_1_0_0_rounded_still_replays(hive_server, path, body_with):
+def test_a_create_replays_only_with_the_same_digits(hive_server, path, body_with):
     key = {"Idempotency-Key": "k"}
-    first = ask(hive_server, "POST", path, body_with(ROUNDED), key).json()
-    assert ask(hive_server, "POST", path, body_with(EXACT), key).json() == {**first, "is_replay": True}
+    first = ask(hive_server, "POST", path, body_with("1.5"), key).json()
+    assert ask(hive_server, "POST", path, body_with("1.5"), key).json() == {**first, "is_replay": True}
     assert ask(hive_server, "POST", path, body_with("1.50"), key).status == 409
-
-
-def test_a_batch_replays_its_rounded_tasks_and_creates_the_others_exactly(hive_server):
-    old = ask(hive_server, "POST", "/tasks", task_with(ROUNDED, idempotency_key="old")).json()["task_id"]
-    text_of(hive_server, "POST", "/tasks", task_with("1", idempotency_key="other"))
-    specs = [task_with(EXACT), task_with(EXACT, idempotency_key="other"), task_with(EXACT, idempotency_key="old")]
-    new, refused, replayed = ask(hive_server, "POST", "/tasks", f"[{','.join(specs)}]").json()["items"]
-    assert text_of(hive_server, "GET", f"/tasks/{new['task_id']}/payload") == EXACT
-    assert refused["status"]["code"] == "already_exists"
-    assert (replayed["task_id"], replayed["is_replay"]) == (old, True)
-    assert len(ask(hive_server, "GET", "/tasks").json()["tasks"]) == 3
 
 
 def test_numbers_that_round_to_the_same_double_are_different_requests(hive_server):

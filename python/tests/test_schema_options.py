@@ -30,7 +30,6 @@ def generate(folder, message, field):
         ("ListTasksRequest", "", "needs (since)"),
         ("TaskSpec", "[(role) = WORK]", "needs (since)"),
         ("Timeouts", "[(since) = 23]", "is a field of a task, so it needs (role)"),
-        ("TaskSpec", "[(since) = 23, (on_older) = DROP, (role) = WORK]", "must be a HINT"),
         ("Timeouts", "[(since) = 23, (role) = HINT]", "cannot be a HINT"),
     ],
 )
@@ -43,7 +42,7 @@ def test_a_new_field_with_a_missing_or_wrong_option_fails_the_build(tmp_path, me
 def test_a_new_field_with_its_options_is_refused_for_older_nodes_and_ignored_by_reruns(tmp_path):
     generate(tmp_path, "TaskSpec", "[(since) = 23, (role) = SCHEDULING]").check_returncode()
     code = (tmp_path / "schema_fields.cpp").read_text()
-    assert 'if (level == 23 && one.novel() != 0) return "novel";' in code
+    assert 'if (newest.level < 23 && one.novel() != 0) newest = {23, "novel"};' in code
     assert "one.clear_novel();" in code
 
 

@@ -100,7 +100,7 @@ def test_sub_plans_nest_16_deep_and_share_named_documents(hive_server):
         outer = new_plan()
         outer.sub_plan("a", plan)
         plan = outer.document()
-    leaf = [{"name": "b", "task": {}}]
+    leaf = {"steps": [{"name": "b", "task": {}}]}
     created = get_client().submit_plan({**plan, "sub_plans": [{"name": "leaf", "document": leaf}]})
     assert created.step_count == 1
     assert get_client().get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"

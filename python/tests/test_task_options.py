@@ -35,7 +35,8 @@ def test_backoff_start_time_timeouts_and_trace_reach_the_node(hive_server):
         )
     )
     assert spec["retry"] == {
-        "max_attempts": 3,
+        "max_attempts": 10,
+        "fallback_attempts": 10,
         "backoff_initial_ms": 250,
         "backoff_multiplier_permille": 1500,
         "backoff_max_ms": 30_000,

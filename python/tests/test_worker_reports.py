@@ -6,11 +6,10 @@ import pytest
 from fake_node import FakeNode
 from scripted_node import Script, assignment
 from unprefixed import task
-from waiting_for import SECONDS, eventually
+from waiting_for import eventually
 
-from hive_orchestration import Worker, get_task
+from hive_orchestration import Worker
 from hive_orchestration.errors import UnavailableError
-from hive_orchestration.worker import offer
 
 
 def next_in_chain(length):
@@ -90,18 +89,15 @@ def test_a_worker_keeps_registering_while_the_rules_level_is_too_low(refusal, ca
     assert "waits until all nodes run release 1.4.0" in caplog.text
 
 
-def test_a_worker_leaves_the_tasks_of_an_older_cluster_untouched_until_it_is_upgraded(hive_server, monkeypatch, caplog):
-    ran = []
+def test_a_worker_leaves_the_tasks_of_an_older_cluster_untouched_until_it_is_upgraded(caplog):
+    script, ran = Script(), []
 
-    @task(max_attempts=1)
-    def pay():
-        ran.append(True)
+    def job(number):
+        ran.append(number)
 
-    handle = pay.submit()
-    monkeypatch.setattr(offer, "JOURNAL_LEVEL", 22)  # the node then assigns tasks as a cluster of that level does
-    with Worker(tasks=[pay]) as worker:
-        eventually(lambda: get_task(handle.task_id).attempt > 1, "the worker has tried twice")
-        assert not ran
-        worker._engine._registration._spec["journal_level"] = 23
-        handle.result(SECONDS)
-    assert (ran, caplog.text.count("waits until all nodes run release 1.4.0")) == ([True], 1)
+    with FakeNode(script) as node, Worker(tasks=[task(job)], url=node.url):
+        script.claims.put([{**assignment(1), "journal_level": 22}])
+        eventually(lambda: "waits until all nodes run release 1.4.0" in caplog.text, "the worker waits")
+        script.claims.put([assignment(2)])
+        assert eventually(script.completed, "the task has ended") == ["task-2"]
+    assert ran == [2]

@@ -59,6 +59,7 @@ int apply_files(session& context, const apply_options& options) {
   const auto plan = plan_changes(*connection, *state, options.scope);
   if (!plan) return fail(context, plan.failure());
   print_warnings(plan->warnings, plan->advice);
+  for (const std::string& line : plan->limit_advice) advise("warning: ", line);
   if (const auto sent = options.is_dry_run ? result<void>{} : files.upload(*connection); !sent)
     return fail(context, sent.failure());
   change_report report{context.out, options.is_dry_run};

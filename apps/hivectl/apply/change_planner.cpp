@@ -165,8 +165,7 @@ class change_planner {
     }
     for (const auto& entry : *state_.limits) {
       if (const std::string partial = core::warn_of_partial_keys(entry.second.settings); !partial.empty()) {
-        plan_.warnings.push_back(entry.second.place + ": limits." + entry.first + ": " + partial);
-        plan_.advice.push_back(plan_.warnings.back());
+        plan_.limit_advice.push_back(entry.second.place + ": limits." + entry.first + ": " + partial);
       }
     }
     plan_settings("limit", *state_.limits, present, &client::set_limit);

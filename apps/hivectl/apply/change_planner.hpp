@@ -27,6 +27,7 @@ struct change_plan {
   std::vector<planned_change> changes;  // in an order in which they can be made
   std::vector<std::string> warnings;
   std::vector<std::string> advice;  // those of the warnings that are mere advice
+  std::vector<std::string> limit_advice;
 };
 
 /// Compares the files with the node, and checks the changes as far as possible without making any. The changes refer to

@@ -30,10 +30,10 @@ def test_advice_about_a_plan_is_on_stderr_unless_it_is_in_the_json(bare_rig):
         assert ADVICE in advice
 
 
-def test_a_script_gets_the_advice_of_apply_only_in_json(bare_rig):
+def test_a_script_gets_the_advice_of_apply_on_stderr_only_if_it_is_about_a_plan(bare_rig):
     for file, words in ((bare_rig.write_plan(LOAD), ADVICE), (bare_rig.write("settings.yaml", LIMITS), LIMIT_ADVICE)):
         table, data = (bare_rig.try_ctl("apply", "-f", file, "--dry-run", "-o", form) for form in ("table", "json"))
-        assert (table.returncode, table.stderr, data.stderr) == (0, "", "")
+        assert (table.returncode, words in table.stderr, data.stderr) == (0, words == ADVICE, "")
         (advice,) = json.loads(data.stdout)["advice"]
         assert words in advice
 

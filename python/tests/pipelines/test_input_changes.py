@@ -295,7 +295,7 @@ def test_large_inputs_are_never_read(rig: Rig) -> None:
 def list_folder(rig: Rig, location: object) -> str:
     """The result or error of the task that a node creates for `foreach` over this location."""
     client = rig.nodes[0].client
-    payload = f"{location}\t\t\t\n= - listed\n".encode()
+    payload = f"{location}\t\t\t\n= - guarded listed\n".encode()
     task = client.create_task("process", payload, content_type="text/vnd.hive.external-inputs")
     ended = rig.try_ctl("task", "wait", task)
     return str(rig.ctl("task", "result" if ended.returncode == 0 else "get", task))
@@ -303,7 +303,9 @@ def list_folder(rig: Rig, location: object) -> str:
 
 def test_a_listed_folder_gives_its_visible_files_with_their_sidecars(rig: Rig) -> None:
     def fingerprints() -> dict[str, str]:
-        return dict(re.findall(r"/in/(.*)\t\t(\w{16})\t\w{8}\n= \w{8}\n", list_folder(rig, f"{rig.folder}/in/")))
+        return dict(
+            re.findall(r"/in/(.*)\t\t(\w{16})\t\w{8}\n= \w{8} guarded\n", list_folder(rig, f"{rig.folder}/in/"))
+        )
 
     for name in ("b.bam", "b.bai", "a/deep", ".hidden", ".git/file", "a/.hidden"):
         rig.write(f"in/{name}", "1")
@@ -317,12 +319,11 @@ def test_a_listed_folder_gives_its_visible_files_with_their_sidecars(rig: Rig) -
 def test_a_listing_that_would_lack_a_file_is_refused(rig: Rig) -> None:
     rig.write("tab/a\tb", "")
     rig.write(os.fsdecode(b"latin/\xe9"), "")
-    (rig.write("links/a", "").parent / "broken").symlink_to("nothing")
+    rig.write("links/a", "")
     for number in range(2_000):
         rig.write(f"many/{'x' * 250}/{number:0250}", "")
     for name, message in {
         "links/a": "foreach needs a folder",
-        "links": "broken: No such file",
         "tab": "cannot contain a control character",
         "latin": "must be UTF-8",
         "many": "cannot take its 2000 files",

@@ -53,7 +53,7 @@ def test_attempts_come_from_the_task_its_queue_its_fallback_or_the_node(team: Te
         policy = worker.claim()["spec"]["retry"]
         return policy["max_attempts"], policy.get("has_default_attempts", False)
 
-    assert attempts() == (3, True)
+    assert attempts() == (10, False)
     assert attempts(max_attempts=3) == (3, False)
     assert attempts(fallback_attempts=10) == (10, False)
     team.admin.ask("SetQueue", {"name": team.queue, "retry": {"max_attempts": 3}})

@@ -155,7 +155,7 @@ TEST_CASE_METHOD(upgraded_cluster, "a node that does not know the rules that app
   CHECK_THAT(older->message, Catch::Contains("upgrade it"));
   const auto newer = refusal_of_hello(1, core::rules_level_max + 1, core::rules_level_max + 1);
   REQUIRE(newer);
-  CHECK_THAT(newer->message, Catch::Contains("upgrade this node"));
+  CHECK_THAT(newer->message, Catch::StartsWith("node 1 has version") && Catch::EndsWith("upgrade it"));
   // It knows more, and goes by what is here.
   CHECK_FALSE(refusal_of_hello(1, core::rules_level_min, core::rules_level_max + 1));
 }

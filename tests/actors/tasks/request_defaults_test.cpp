@@ -1,6 +1,7 @@
 // A request that asks for nothing gets the safe defaults wherever it becomes a command, and the log states them.
 #include <google/protobuf/text_format.h>
 
+#include "actors/plans/definition_preparation.hpp"
 #include "base/message_parts.hpp"
 #include "core/machine/logged_entry.hpp"
 #include "replication/log/table_log_store.hpp"
@@ -228,13 +229,14 @@ TEST_CASE_METHOD(logging_node, "a plan gets the request defaults, however it is 
     check_parent(plan.begin().parent_spec());
   }
   SECTION("a definition, which keeps its explicit false when it runs") {
-    accepted<v1::DefinePlanResponse>(plans(1),
-                                     parsed<v1::DefinePlanRequest>("name: 'd' document { " + nested_steps + " }"));
-    const v1::DefinePlan define = logged(v1::Command::kDefinePlan).define_plan();
+    // The supervisor would prepare it on a thread, which the test's scheduler does not allow.
+    const auto request = parsed<v1::DefinePlanRequest>("name: 'd' document { " + nested_steps + " }");
+    const v1::DefinePlan define = prepare_definition(*members.at(1).context, request).value().command;
     check_flags(define.document());
     check_plan(define.create_plan(), attempts);
-    accepted<v1::RunDefinitionResponse>(plans(1),
-                                        parsed<v1::RunDefinitionRequest>("name: 'd' parent_spec { " + parent + " }"));
+    auto run = parsed<v1::CreatePlanRequest>("parent_spec { " + parent + " }");
+    *run.mutable_document() = define.document();
+    accepted<v1::CreatePlanResponse>(plans(1), run);
     const v1::CreatePlan plan = logged(v1::Command::kCreatePlan).create_plan();
     check_plan(plan, attempts);
     check_parent(plan.begin().parent_spec());
