@@ -148,6 +148,7 @@ v1::Outcome apply_delete_definition(context& on, const v1::DeleteDefinition& com
 result<v1::CreatePlan> plan_of_definition(context& on, const v1::DefinitionCall& call) {
   auto stored = read_definition(on.tables, call.name(), call.version());
   if (!stored) return stored.failure();
+  if (auto usable = check_usable(*stored); !usable) return usable.failure();
   auto arguments = resolve_call(*stored, call, on.state.limits);
   if (!arguments) return arguments.failure();
   v1::CreatePlan plan = std::move(*stored->mutable_create_plan());

@@ -4,7 +4,6 @@
 
 #include "base/argument_limits.hpp"
 #include "core/expr/json.hpp"
-#include "core/records/definition_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -46,7 +45,6 @@ void set_call_arguments(const v1::DefinitionCall& call, v1::PlanDocument& docume
 
 result<plan_arguments> resolve_call(const v1::StoredDefinition& stored, const v1::DefinitionCall& call,
                                     const core_limits& limits) {
-  if (auto usable = check_usable(stored); !usable) return usable.failure();
   if (stored.document().steps_size() > called_steps_max) {
     return invalid_field("name", "a definition that a schedule or a function starts can have at most " +
                                      std::to_string(called_steps_max) + " steps");

@@ -2,6 +2,7 @@
 
 #include "core/cron/calendar.hpp"
 #include "core/plan_validation/definition_check.hpp"
+#include "core/records/definition_rows.hpp"
 #include "core/schedules/schedule_values.hpp"
 
 namespace hive::core {
@@ -17,6 +18,7 @@ result<void> check_scheduled_call(const v1::ScheduleSpec& spec, const v1::Stored
   expr::budget cost;
   const auto call = fill_scheduled_call(spec.definition(), time, cost);
   if (!call) return call.failure();
+  if (auto usable = check_usable(stored); !usable) return usable;
   const auto arguments = resolve_call(stored, *call, limits);
   return arguments ? result<void>{} : arguments.failure();
 }

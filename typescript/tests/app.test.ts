@@ -99,17 +99,16 @@ test("the same name or key in two apps, two types or an array gives separate res
   expect(await Promise.all(handles.map((handle) => handle.result()))).toEqual([1, 2, 3, [4, 9, 16]]);
 });
 
-test("a key that another type holds is an error in an app, and a warning elsewhere", async () => {
+test("a key that another type holds is an error, also outside an app", async () => {
   const app = newApp({}, "held");
   const key = "held.ship:1";
-  const holder = await client.submit("email", 1, { unique: key });
+  await client.submit("email", 1, { unique: key });
   const refusal = { code: "already_exists", message: expect.stringContaining("email") };
   await expect(app.task("ship").submit(undefined, { unique: "1" })).rejects.toMatchObject(refusal);
   const order = app.workflow("order");
   for (const on_conflict of ["return", "replace"] as const)
     await expect(order.submit(undefined, { unique: { key, on_conflict } })).rejects.toMatchObject(refusal);
-  expect((await client.submit("invoice", 1, { unique: key })).id).toBe(holder.id);
-  expect(warnings).toContainEqual(expect.stringContaining("email"));
+  await expect(client.submit("invoice", 1, { unique: key })).rejects.toMatchObject(refusal);
 });
 
 test("an app hashes long keys, except a workflow's unique key", async () => {

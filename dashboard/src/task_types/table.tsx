@@ -133,11 +133,7 @@ export function TypeTable({
         <h2>Task types</h2>
         <PeriodChoice />
       </header>
-      {data ? (
-        <SortedTable rows={rowsOf(data.types, status)} />
-      ) : (
-        <Missing problem={problem} />
-      )}
+      {data ? <SortedTable rows={rowsOf(data.types, status)} /> : <Missing problem={problem} />}
       {data && data.types.length > 0 && (
         <p class="quiet note">
           “Failed” is the share of attempts that failed. “Was” is from before a new worker version, or else from up to a
