@@ -9,7 +9,7 @@ import { z } from "zod";
 import { appNamed, newPlan, task } from "./declared.js";
 import { bugOf, childEnv, freePorts, gate, launch, newApp, ownNode, pathOf, sharedNode } from "./scene.js";
 
-const { client, server, warnings } = await sharedNode();
+const { client, server } = await sharedNode();
 const specOf = async (handle: Promise<Handle>) => (await (await handle).get()).spec;
 
 test("a failed cleanup fails its plan, unless the step says otherwise", () => {
