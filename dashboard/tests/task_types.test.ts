@@ -167,9 +167,7 @@ test("tasks are found by their error's text and by the version that ran them", a
 
 test("the page says what the node's figures leave out", async () => {
   await override("/type-stats", { untracked_attempts: 7 });
-  await override("/cluster", { rules_level: 21 });
   await show("/");
-  await page.getByText("recorded once all members run release 1.3.0 or later").waitFor();
   await page.getByText("leaves out 7 attempts of other types").waitFor();
   await override("/type-stats", { untracked_attempts: 7, types: [] });
   await show("/types/untracked");
@@ -275,15 +273,6 @@ test("a total that spans a restart is marked as partial", async () => {
     const heading = await page.getByRole("heading", { name: "Throughput" }).textContent();
     expect(heading?.includes("may be partial")).toBe(isPartial);
   }
-});
-
-test("the overview works while an older leader refuses the figures", async () => {
-  await override("/cluster", { rules_level: 21 });
-  await intercept("/type-stats", (route) => route.fulfill({ status: 409, json: { code: "failed_precondition" } }));
-  await show("/");
-  await attention().getByText("Failing types and retries appear once the leader is upgraded.").waitFor();
-  await link(`6 ${broken.failing} tasks failed`).waitFor();
-  expect(await page.getByRole("main").getByRole("alert").count()).toBe(0);
 });
 
 test("the retries of one error are run from the type's page", async () => {

@@ -196,7 +196,7 @@ def test_hivectl_defines_runs_lists_and_compares(node, tmp_path):
     assert any(line.split()[:3] == ["cli", "2", "1"] for line in run(node, "plan definitions").splitlines())
     assert run(node, "plan diff cli") == run(node, "plan diff cli@1 cli@2")
     assert run(node, "plan diff cli").splitlines() == [
-        *("--- cli@1", "+++ cli@2", "@@ -3,6 +3,6 @@", "   n: {type: integer}", " steps:", "   - name: idle"),
+        *("--- cli@1", "+++ cli@2", "@@ -3,4 +3,4 @@", "   n: {type: integer}", " steps:", "   - name: idle"),
         *("-result: \"'hi ' + params.who\"", "+result: \"'ho ' + params.who\""),
     ]
     assert run(node, "plan diff cli@2 cli") == ""
