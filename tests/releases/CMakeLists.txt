@@ -10,6 +10,7 @@ function(hive_release_test name folder labels)
 endfunction()
 hive_release_test(release_workload workload "long;compatibility")
 hive_release_test(release_journals old_journals compatibility)
+hive_release_test(release_refused_definitions refused_definitions compatibility)
 hive_release_test(release_requests frozen_requests compatibility)
 hive_release_test(release_upgrade_steps guides "")
 
