@@ -317,15 +317,29 @@ def test_an_unknown_thread_may_wake_the_function_only_between_calls(scene):
 
 
 @only_async
-def test_the_worker_logs_a_wait_for_an_unknown_thread_that_a_suspension_has_cut_short(scene, caplog):
+def test_a_known_thread_may_end_before_the_function_waits_for_it(scene):
+    async def run_sync_in_worker_thread():  # as anyio names its wait
+        loop = asyncio.get_running_loop()
+        row = loop.create_future()
+        thread = threading.Thread(target=loop.call_soon_threadsafe, args=(row.set_result, 1))
+        thread.start()
+        thread.join()
+        return await row
+
     @scene.workflow
     async def function(ctx):
-        await ctx.first(ask_driver(lambda: scene.wait_note("suspended")), ctx.signal("go"))
+        async def pay():
+            return await ctx.step("pay", lambda: scene.wait_note("read") or 2)
+
+        async def read():
+            await asyncio.sleep(0)
+            return await run_sync_in_worker_thread(), scene.note("read")
+
+        paid, (row, _) = await asyncio.gather(pay(), read())
+        return [paid, row]
 
     scene.work()
-    scene.wait_suspended(function.submit())
-    scene.note("suspended")
-    eventually(lambda: "a suspension has cut a wait short" in caplog.text, "the worker has logged it")
+    assert function.submit().result(timeout=30) == [2, 1]
 
 
 @only_plain

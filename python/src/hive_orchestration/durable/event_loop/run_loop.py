@@ -8,7 +8,6 @@ the code starts outside steps passes through one of these methods.
 import asyncio
 import contextvars
 import functools
-import logging
 import sys
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Coroutine
@@ -24,8 +23,6 @@ from ..machine.state import MachineState
 from ..outcomes import Suspended
 from .tasks import Branch
 from .turns import turns_of
-
-_log = logging.getLogger("hive_orchestration")
 
 # A turn is short, so that it does not hold up the host's other tasks.
 _RESTS_MAX = 16
@@ -237,14 +234,15 @@ class RunLoop(asyncio.AbstractEventLoop):
         self._wake()
 
     def call_soon_threadsafe(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
-        """An unknown thread is a bug during a journal call, because a replay may see the two in another order."""
-        if host_loop() is not self.host and in_step.get() is None and not self.has_job():
-            if (ending := self.machine.ending) is None and self.machine.is_waiting:
-                self._refuse(f"{_THREAD_WAIT}, during a journal call; move that wait into a step")
-            elif ending is not None and ending.kind == "suspended":
-                task_id = self._replayer.context.task_id
-                _log.warning("a suspension has cut a wait short task=%s: %s", task_id, _THREAD_WAIT)
+        if host_loop() is not self.host and in_step.get() is None:
+            self.call_soon(self._check_thread)
         return self.call_soon(callback, *args, context=context)
+
+    def _check_thread(self) -> None:
+        """An unknown thread is a bug during a journal call, because a replay may see the two in another order. This
+        runs on the loop, because a thread can end before the code that has started it begins to wait."""
+        if not self.has_job() and self.machine.ending is None and self.machine.is_waiting:
+            self._refuse(f"{_THREAD_WAIT}, during a journal call; move that wait into a step")
 
     def _refuse(self, message: str) -> None:
         self._replayer.note(OUTSIDE, message)
