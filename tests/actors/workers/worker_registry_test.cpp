@@ -60,7 +60,7 @@ TEST_CASE_METHOD(node_fixture, "a worker that would run workflows as releases 1.
   REQUIRE(registered.has_value() == is_accepted);
   if (is_accepted) return;
   CHECK(registered.failure().code == errc::invalid_argument);
-  CHECK(registered.failure().field == "spec.journal_level");
+  CHECK(registered.failure().field == "spec");
   CHECK_THAT(registered.failure().message, Catch::Contains("upgrade this worker"));
   CHECK(store.tables().size(core::table::worker) == 0);
 }
