@@ -46,7 +46,7 @@ result<void> add_literal(const expression& embedded, const value& what, std::str
 }  // namespace
 
 result<shell_code> make_literal_code(const text_template& source, const std::string& program, bool is_shell,
-                                     const text_source& text_of, budget& cost, bool is_check) {
+                                     const text_source& text_of, budget& cost, bool follows_groups) {
   const error has_nul{errc::invalid_argument, "shell code cannot contain a NUL character", {}};
   shell_code code;
   std::uint64_t bytes = 0;
@@ -69,7 +69,7 @@ result<shell_code> make_literal_code(const text_template& source, const std::str
       }
     }
   }
-  auto filled = fill_literal_script(code.text, code.values, cost, program, is_check);
+  auto filled = fill_literal_script(code.text, code.values, cost, program, follows_groups);
   if (!filled) return filled.failure();
   if (filled->size() > budget::result_bytes_max) return result_too_large();
   code.text = *std::move(filled);

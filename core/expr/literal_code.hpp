@@ -24,9 +24,9 @@ struct shell_code {
 /// Fills in code that `program` reads. If that is not a shell, it passes the code on to one, as ssh does.
 /// invalid_argument if a value cannot be kept literal. Apart from three control characters, that depends only on
 /// whether the value is an integer, and on the code around it, which includes the values of raw().
-/// `is_check`: see fill_literal_script().
+/// `follows_groups`: see fill_literal_script().
 result<shell_code> make_literal_code(const text_template& source, const std::string& program, bool is_shell,
-                                     const text_source& text_of, budget& cost, bool is_check);
+                                     const text_source& text_of, budget& cost, bool follows_groups);
 
 /// Whether the text is one expression, apart from white space.
 bool is_one_expression(const text_template& source);

@@ -106,7 +106,7 @@ result<value> fill_data(const text_template& source, const json_place& place, sc
 /// The code at `place` with literal values; nothing if no shell reads it.
 result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>& fields, const text_template& source,
                                                   const json_place& place, const text_source& text_of, budget& cost,
-                                                  bool is_check) {
+                                                  bool follows_groups) {
   // One expression can also give the list or the payload that contains the code.
   const bool gives_code = std::any_of(fields.begin(), fields.end(), [&](const code_field& one) {
     return one.is_shell && (one.covers(place) || place.depth == 0 || (place.depth == 1 && place.key == one.key));
@@ -114,19 +114,19 @@ result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>&
   if (auto whole = gives_code ? check_whole_code(source) : result<void>{}; !whole) return whole.failure();
   const code_field* const field = field_at(fields, place);
   if (field == nullptr || !takes_shell_code(field->program)) return std::optional<shell_code>{};
-  auto code = make_literal_code(source, field->program, field->is_shell, text_of, cost, is_check);
+  auto code = make_literal_code(source, field->program, field->is_shell, text_of, cost, follows_groups);
   if (!code) return code.failure();
   return std::optional{*std::move(code)};
 }
 
 result<std::string> fill_fields(std::string_view payload, const std::vector<code_field>& fields, scope& from,
-                                budget& cost) {
+                                budget& cost, bool follows_groups) {
   const text_source evaluate = [&](const expression& embedded) -> result<value> {
     const auto what = embedded.evaluate(from, cost);
     return what ? from.with_paths(*what, cost) : what;
   };
   const template_filler fill = [&](const text_template& source, const json_place& place) -> result<value> {
-    const auto code = literal_code_at(fields, source, place, evaluate, cost, /*is_check=*/false);
+    const auto code = literal_code_at(fields, source, place, evaluate, cost, follows_groups);
     if (!code) return code.failure();
     if (const std::optional<shell_code>& literal = *code) return value{literal->text};
     return fill_data(source, place, from, cost);
@@ -151,18 +151,19 @@ void add_program_risks(const text_template& source, const std::string& program, 
 
 }  // namespace
 
-result<std::string> fill_process_template(std::string_view payload, scope& from, budget& cost) {
+result<std::string> fill_process_template(std::string_view payload, scope& from, budget& cost, bool follows_groups) {
   if (!may_have_templates(payload)) return std::string{payload};
   const auto source = read_process_payload(payload);
   if (!source) return source.failure();
   std::vector<code_field> fields = find_code_fields(*source);
-  if (!has_computed_program(*source, fields) && !source->is_string()) return fill_fields(payload, fields, from, cost);
+  if (!has_computed_program(*source, fields) && !source->is_string())
+    return fill_fields(payload, fields, from, cost, follows_groups);
   // The first pass costs the same work as the second, and a step pays only for one.
   budget trial = cost;
-  auto plain = fill_fields(payload, {}, from, trial);
+  auto plain = fill_fields(payload, {}, from, trial, follows_groups);
   const auto known = plain ? read_process_payload(*plain) : result<value>{plain.failure()};
   if (known) fields = find_code_fields(*known);
-  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost);
+  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost, follows_groups);
   cost = trial;
   return known ? std::move(plain) : result<std::string>{known.failure()};
 }
@@ -199,7 +200,7 @@ result<std::vector<code_risk>> check_process_template(std::string_view payload, 
   };
   const template_filler check = [&](const text_template& found, const json_place& place) -> result<value> {
     budget of_step;
-    const auto code = literal_code_at(fields, found, place, sample, of_step, /*is_check=*/true);
+    const auto code = literal_code_at(fields, found, place, sample, of_step, /*follows_groups=*/true);
     if (!code) return code.failure();
     if (const std::optional<shell_code>& literal = *code) {
       add_value_risks(*literal, risks);

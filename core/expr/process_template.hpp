@@ -13,8 +13,9 @@
 namespace hive::expr {
 
 /// As fill_json_template(), but every value in shell code is literal (literal_code.hpp). A list that is a whole
-/// unquoted argument gives one word for each element.
-result<std::string> fill_process_template(std::string_view payload, scope& from, budget& cost);
+/// unquoted argument gives one word for each element. `follows_groups`: see fill_literal_script().
+result<std::string> fill_process_template(std::string_view payload, scope& from, budget& cost,
+                                          bool follows_groups = true);
 
 /// The payload with `change(text)` in place of each text that a program runs as code. Templates are not evaluated.
 std::string with_changed_code(std::string_view payload, const std::function<std::string(const std::string&)>& change);

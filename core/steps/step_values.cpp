@@ -237,7 +237,7 @@ bool step_values::is_process(const v1::PlanStep& step, const v1::TaskSpec& spec)
 result<std::string> step_values::fill_payload(v1::TaskSpec& spec, bool is_process) {
   if (!is_process) return expr::fill_json_template(spec.payload(), scope_, cost_);
   command_scope command{on_, scope_, spec};
-  return expr::fill_process_template(spec.payload(), command, cost_);
+  return expr::fill_process_template(spec.payload(), command, cost_, on_.has(feature::shell_groups));
 }
 
 result<void> step_values::check_null_text(const char* field) {

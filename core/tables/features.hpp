@@ -12,6 +12,7 @@ namespace hive::core {
 /// That commit also rewords the stored messages that speak of "a strict plan", which level 23 must still write.
 enum class feature : std::uint32_t {
   strict_calls = 24,  // a worker that declares its workflows need not ask for the refusal of useless calls
+  shell_groups = 24,  // a step fails if a value reaches a shell through a compound command
 };
 
 constexpr bool has_feature(std::uint64_t level, feature wanted) { return level >= static_cast<std::uint32_t>(wanted); }

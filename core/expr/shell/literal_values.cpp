@@ -172,12 +172,12 @@ void shell_scanner::end_name_before_value() {
 }
 
 result<std::string> fill_literal_script(std::string_view script, std::span<shell_value> values, budget& cost,
-                                        std::string_view shell, bool is_check) {
+                                        std::string_view shell, bool follows_groups) {
   if (values.empty()) return std::string{script};
   if (!cost.spend_bytes(script.size())) return out_of_work(cost);
   shell_fill fill{values, cost};
   fill.is_bash = shell == "bash";
-  fill.is_check = is_check;
+  fill.follows_groups = follows_groups;
   std::string filled = shell_scanner{script, fill}.script();
   if (fill.failure) return *std::move(fill.failure);
   for (const shell_value& value : values) {

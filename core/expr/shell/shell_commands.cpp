@@ -118,7 +118,7 @@ void shell_scanner::separator(command_list& list) {
   if (letter != '\n') return;
   const std::size_t first_piped_value = list.first_piped_value;
   document_bodies(list);
-  if (fill_.is_check && list.is_piped) list.first_piped_value = first_piped_value;
+  if (fill_.follows_groups && list.is_piped) list.first_piped_value = first_piped_value;
 }
 
 void shell_scanner::open_parenthesis(command_list& list) {
@@ -272,7 +272,7 @@ void shell_scanner::follow_group(command_list& list, std::string_view keyword) {
 }
 
 void shell_scanner::open_group(command_list& list, bool is_loop) {
-  if (!fill_.is_check) return;
+  if (!fill_.follows_groups) return;
   list.groups.push_back({list.first_piped_value, list.first_own_value, list.first_piped_document, is_loop});
   list.first_piped_value = list.first_own_value = fill_.next_value;
   list.first_piped_document = list.documents.size();

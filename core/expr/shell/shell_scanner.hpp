@@ -29,7 +29,7 @@ struct shell_fill {
   /// known to be bash.
   bool differs_in_dash = false;
   bool is_bash = false;
-  bool is_check = false;           // see fill_literal_script()
+  bool follows_groups = false;     // see fill_literal_script()
   std::size_t open_documents = 0;  // here-documents around the text that is being read
   bool strips_tabs = false;        // the innermost of them began with <<-
   std::optional<error> failure = {};

@@ -27,14 +27,13 @@ struct shell_value {
 /// literal text inside quotes or a here-document. A here-document whose values contain its end marker gets another
 /// marker. `shell` names the program that runs the script.
 ///
-/// With `is_check`, values are also followed into and out of compound commands, as in `(sh) <<EOF`, and over a line
-/// break in a pipeline. That only refuses more. It is for submit, because the rules must fill a stored step as its
-/// release did.
+/// With `follows_groups`, values are also followed into and out of compound commands, as in `(sh) <<EOF`, and over a
+/// line break in a pipeline. That only refuses more, and only rules level 23 goes without it.
 ///
 /// invalid_argument: a value stands where it cannot be kept literal, and is not a plain integer.
 /// resource_exhausted: `cost` is used up.
 result<std::string> fill_literal_script(std::string_view script, std::span<shell_value> values, budget& cost,
-                                        std::string_view shell, bool is_check = false);
+                                        std::string_view shell, bool follows_groups = true);
 
 /// Whether the text is a decimal integer without leading zeros, which a shell would read as octal.
 bool is_plain_integer(std::string_view text);

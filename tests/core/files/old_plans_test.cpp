@@ -12,6 +12,8 @@ namespace hive::core {
 namespace {
 
 struct old_plan_fixture : current_plan_fixture {
+  using current_plan_fixture::current_plan_fixture;
+
   /// One cached step, or array, which does the same work whatever its name is.
   static v1::PlanDocument cached_work(const std::string& name, bool is_array) {
     v1::PlanDocument made = document({{name}});
@@ -54,6 +56,21 @@ TEST_CASE_METHOD(old_plan_fixture,
   complete("plain");
   complete("filled");
   CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+}
+
+TEST_CASE("from rules level 24, a stored step fails if a value would reach a shell through a compound command") {
+  const std::uint32_t level = GENERATE(23U, 24U);
+  old_plan_fixture on{level};
+  v1::Command command = on.create_command(old_plan_fixture::document({{"first"}, {"filled", {"first"}}}));
+  v1::PlannedStep& planned = *command.mutable_create_plan()->mutable_steps(1);
+  planned.mutable_step()->set_has_templates(true);
+  planned.mutable_task()->set_type("process");
+  planned.mutable_task()->set_payload(R"({"argv":["bash","-c","(sh) <<END\necho ${{ steps.first.json }}\nEND"]})");
+  on.adopt(on.applied(command));
+  REQUIRE(on.lease() == step_names{"first"});
+  on.complete("first", R"("a; b")");
+  CHECK(on.lease().size() == (level == 23 ? 1 : 0));
+  CHECK(on.status("filled").state() == (level == 23 ? v1::TASK_STATE_ASSIGNED : v1::TASK_STATE_FAILED));
 }
 
 TEST_CASE_METHOD(old_plan_fixture, "an old plan misses the cache, and stores nothing in it") {
