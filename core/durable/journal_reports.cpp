@@ -264,7 +264,8 @@ v1::Outcome apply_any_report(context& on, const v1::Command& command) {
   }
   // A failed call would undo the run's work. The refusal makes the worker stop the attempt, which has ended here.
   if (const auto refusal = find_refused_definition(journal, command)) {
-    if (park_attempt(on, id, *status, refusal->message)) return refuse(*refusal);
+    const bool is_canceled = meets_cancel(*status, report.record(), report.record().is_shielded());
+    if (!is_canceled && park_attempt(on, id, *status, refusal->message)) return refuse(*refusal);
   }
   v1::JournalAnswer answer;
   add_record(journal, command, answer);

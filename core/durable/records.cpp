@@ -122,14 +122,6 @@ std::optional<error> check_record_body(const context& on, task_id id, const v1::
   }
 }
 
-/// Whether the task's cancel reaches this entry. It does not reach those that undo the function's work: shielded ones
-/// and, unless the function is structured, those that it asked for after it had met the cancel.
-bool meets_cancel(const v1::TaskStatus& status, const v1::JournalRecord& record, const v1::JournalEntry& entry) {
-  if (entry.is_shielded()) return false;
-  return is_cancel_pending(status) || is_cancel_final(status) ||
-         record.seen_number() < status.journal().stop().first_number();
-}
-
 bool is_send_number(const open_journal& journal, std::uint32_t number) {
   const auto row = journal.on.tables.get(table::journal_index, number_row(journal.name(), number));
   return row && journal.require(unpack_key(row->substr(1))).has_about_call();
@@ -199,7 +191,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   const bool is_limited = !step.is_persistent() || step.retry().max_attempts() != 0;
   if (!step.is_retryable() || (is_limited && entry.tries() >= attempts_of(policy, on.state.limits)))
     return close_entry(journal, entry, step.outcome(), before);
-  if (meets_cancel(journal.status, record, entry))
+  if (meets_cancel(journal.status, record, entry.is_shielded()))
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before);
   const std::int64_t pause_ms = step.retry_after_ms() > 0
                                     ? step.retry_after_ms()
@@ -278,7 +270,7 @@ void start_entry(const open_journal& journal, const v1::Command& command, v1::Jo
     const v1::JournalKey& call = record.send().call();
     *entry.mutable_about_call() = make_journal_key(call.kind(), call.name(), call.count());
   }
-  if (meets_cancel(journal.status, record, entry))
+  if (meets_cancel(journal.status, record, entry.is_shielded()))
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before);
   note_work(journal, record);
   if (record.has_wait()) return open_wait(journal, record.wait(), entry);
@@ -360,6 +352,12 @@ void list_news(const open_journal& journal, const v1::JournalRecord& record, v1:
 }
 
 }  // namespace
+
+bool meets_cancel(const v1::TaskStatus& status, const v1::JournalRecord& record, bool is_shielded) {
+  if (is_shielded) return false;
+  return is_cancel_pending(status) || is_cancel_final(status) ||
+         record.seen_number() < status.journal().stop().first_number();
+}
 
 std::optional<error> check_journal_key(const v1::JournalKey& entry, const std::string& path) {
   if (entry.kind() == v1::JournalKey::KIND_UNSPECIFIED || !v1::JournalKey::Kind_IsValid(entry.kind()))

@@ -15,6 +15,9 @@ std::optional<error> check_journal_key(const v1::JournalKey& entry, const std::s
 /// Why the record cannot be added to the journal of a task with this status.
 std::optional<error> check_record(const context& on, task_id id, const v1::TaskStatus& status,
                                   const v1::JournalRecord& record);
+/// Whether the task's cancel reaches this record's entry. It does not reach those that undo the function's work:
+/// shielded ones and, unless the function is structured, those that it asked for after it had met the cancel.
+bool meets_cancel(const v1::TaskStatus& status, const v1::JournalRecord& record, bool is_shielded);
 /// Applies the checked record of a command, and fills in the answer. Does not store.
 void add_record(const open_journal& journal, const v1::Command& command, v1::JournalAnswer& answer);
 

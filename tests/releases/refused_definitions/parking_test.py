@@ -25,7 +25,6 @@ REFUSAL = (
     'version 2 of the definition "shout" was stored before release 2.0, whose rules could give another result. '
     "Check its file against docs/upgrade/2.0.md, and apply it again"
 )
-PARKS_AGAIN = pytest.mark.xfail(strict=True, reason="the rules park a canceled run again, before it meets its cancel")
 
 
 @pytest.fixture
@@ -57,7 +56,7 @@ def wait_until_parked_or_ended(client, run, after_attempt):
     return task
 
 
-@pytest.mark.parametrize("action", ["define", pytest.param("cancel", marks=PARKS_AGAIN)])
+@pytest.mark.parametrize("action", ["define", "cancel"])
 @pytest.mark.parametrize("language", APPS)
 def test_a_run_stays_parked_over_a_failover_until_a_user_acts(members, tmp_path, language, action):
     programs, url = Path(find_program()).parent, ",".join(node.url for node in members.values())
