@@ -1,8 +1,15 @@
 #pragma once
 
+#include <string_view>
+
 // Releases before 2.0 chose a plan's rules by four flags. Every new plan has them all, so a stored plan without
 // `has_guarded_inputs` is an old one. Each argument is a v1::PlanDocument or a v1::PlanSpec.
 namespace hive {
+
+/// The conversion gives this label to what could give another result today. It holds such a plan, and a node refuses
+/// such a document, so that a program which reads one and stores it again cannot change its meaning unnoticed.
+inline constexpr std::string_view old_label_key = "hive.rules";
+inline constexpr std::string_view old_label_value = "old";
 
 template <class Plan>
 void set_plan_flags(Plan& plan) {

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <string>
 
+#include "base/plan_flags.hpp"
 #include "base/wall_clock.hpp"
-#include "core/plan_documents/linking.hpp"
+#include "core/definitions/refusals.hpp"
 #include "core/records/conversion_notice.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"
@@ -32,14 +33,14 @@ void tell_operator(workspace& work, std::string_view sentence) {
 
 v1::Label old_label() {
   v1::Label label;
-  label.set_key("hive.rules");
-  label.set_value("old");
+  label.set_key(std::string{old_label_key});
+  label.set_value(std::string{old_label_value});
   return label;
 }
 
-/// Even beyond the limit of labels.
-void add_old_label(v1::TaskSpec& spec) {
-  auto& labels = *spec.mutable_labels();
+/// Adds it to a v1::TaskSpec or a v1::PlanDocument, even beyond the limit of labels.
+void add_old_label(auto& owner) {
+  auto& labels = *owner.mutable_labels();
   const v1::Label label = old_label();
   if (const auto own = std::ranges::find(labels, label.key(), &v1::Label::key); own != labels.end()) labels.erase(own);
   *labels.Add() = label;
@@ -80,22 +81,6 @@ void update_head(core::table_transaction& tables, const v1::StoredDefinition& st
   tables.put(table::definition, stored.definition().name(), head->SerializeAsString());
 }
 
-/// Whether each firing would meet a definition that refuse_old_definitions() has refused.
-bool needs_refused_definition(const workspace& work, const v1::ScheduledWork& scheduled) {
-  v1::BeginPlan plan = scheduled.create_plan().begin();
-  std::string arguments = plan.document().arguments();
-  if (scheduled.has_definition()) {
-    const auto stored =
-        core::read_definition(work.tables(), scheduled.definition().name(), scheduled.definition().version());
-    if (!stored || !stored->definition().refusal().empty()) return stored.has_value();
-    plan = stored->create_plan().begin();
-    arguments = scheduled.definition().arguments();
-  }
-  const auto linked =
-      core::link_definitions(work.tables(), *plan.mutable_documents(), arguments, work.settings().limits);
-  return !linked && linked.failure().code == errc::failed_precondition;
-}
-
 void pause_schedule(workspace& work, const v1::Schedule& schedule) {
   v1::Command command;
   v1::PauseSchedule& pause = *command.mutable_pause_schedule();
@@ -119,7 +104,8 @@ void pause_schedule(workspace& work, const v1::Schedule& schedule) {
 position refuse_old_definitions(workspace& work) {
   return work.walk(table::definition_version, [&](const std::string& at, const std::string& row) {
     auto stored = core::parse_row<v1::StoredDefinition>(table::definition_version, row);
-    if (!definition_could_differ(stored)) return;
+    if (!could_differ_if_stored_again(stored.create_plan())) return;
+    add_old_label(*stored.mutable_document());
     stored.mutable_definition()->set_refusal("version " + std::to_string(stored.definition().version()) +
                                              " of the definition " + core::in_quotes(stored.definition().name()) + " " +
                                              what_changed + ", and apply it again");
@@ -134,14 +120,16 @@ position pause_old_schedules(workspace& work) {
   return work.walk(table::schedule_work, [&](const std::string& at, const std::string& row) {
     auto scheduled = core::parse_row<v1::ScheduledWork>(table::schedule_work, row);
     const auto schedule = core::views::read_record<v1::Schedule>(work.tables(), table::schedule, at);
+    if (!schedule) return;
     const bool could_differ = schedule_could_differ(scheduled);
-    if (!schedule || (!could_differ && !needs_refused_definition(work, scheduled))) return;
-    pause_schedule(work, *schedule);
-    if (!could_differ) return;
+    if (could_differ || core::find_refusal(work.tables(), scheduled, work.settings().limits))
+      pause_schedule(work, *schedule);
+    if (!could_differ_if_stored_again(scheduled.create_plan())) return;
+    add_old_label(*scheduled.mutable_plan());
     // A trigger or a backfill starts runs even while the schedule is paused.
-    add_old_label(*scheduled.mutable_create_plan()->mutable_begin()->mutable_parent_spec());
+    if (could_differ) add_old_label(*scheduled.mutable_create_plan()->mutable_begin()->mutable_parent_spec());
     work.row_context().tables.put(table::schedule_work, at, scheduled.SerializeAsString());
-    hold_old_label(work);
+    if (could_differ) hold_old_label(work);
   });
 }
 

@@ -182,8 +182,8 @@ bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const
 
 bool schedule_could_differ(const v1::ScheduledWork& work) { return prepared_could_differ(work.create_plan(), {}); }
 
-bool definition_could_differ(const v1::StoredDefinition& definition) {
-  return prepared_could_differ(definition.create_plan(), {.is_validated_again = true});
+bool could_differ_if_stored_again(const v1::CreatePlan& plan) {
+  return prepared_could_differ(plan, {.is_validated_again = true});
 }
 
 }  // namespace hive::migration

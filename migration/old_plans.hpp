@@ -24,7 +24,7 @@ bool plan_could_differ(const core::table_reader& tables, std::uint64_t id, const
 /// For the plan of a schedule, which fires its steps as they are stored.
 bool schedule_could_differ(const v1::ScheduledWork& work);
 
-/// A definition is validated again when it starts, which also changes how its shell code and commands are run.
-bool definition_could_differ(const v1::StoredDefinition& definition);
+/// Validating a plan again also changes how its shell code and commands are run. Each start of a definition does that.
+bool could_differ_if_stored_again(const v1::CreatePlan& plan);
 
 }  // namespace hive::migration

@@ -8,11 +8,10 @@
 #include "base/text.hpp"
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
+#include "core/definitions/refusals.hpp"
 #include "core/journal/call_results.hpp"
 #include "core/journal/failing_entries.hpp"
 #include "core/listing/scope_view.hpp"
-#include "core/plan_documents/linking.hpp"
-#include "core/records/definition_rows.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
@@ -24,7 +23,7 @@
 namespace hive::core {
 namespace {
 
-result<v1::CreatePlan> plan_of_call(context& on, const v1::JournalRecord::Call& call) {
+result<v1::DefinitionCall> definition_of(const v1::JournalRecord::Call& call) {
   const std::string_view text = call.definition();
   const std::string_view name = text.substr(0, text.find('@'));
   v1::DefinitionCall wanted;
@@ -35,7 +34,13 @@ result<v1::CreatePlan> plan_of_call(context& on, const v1::JournalRecord::Call& 
     if (!version) return error{errc::invalid_argument, "must be NAME or NAME@VERSION", "call.definition"};
     wanted.set_version(*version);
   }
-  auto plan = plan_of_definition(on, wanted);
+  return wanted;
+}
+
+result<v1::CreatePlan> plan_of_call(context& on, const v1::JournalRecord::Call& call) {
+  const auto wanted = definition_of(call);
+  if (!wanted) return wanted.failure();
+  auto plan = plan_of_definition(on, *wanted);
   if (plan) plan->mutable_begin()->mutable_parent_spec()->MergeFrom(call.task());
   return plan;
 }
@@ -108,15 +113,12 @@ v1::CallingWorker calling_worker_of(const context& on, const v1::Command& comman
 
 std::optional<error> find_refused_definition(const open_journal& journal, const v1::Command& command) {
   const v1::JournalRecord& record = command.report().record();
-  context& on = journal.on;
-  if (record.call().definition().empty() && !command.has_child_plan()) return std::nullopt;
-  if (!on.tables.get(table::meta, refused_definitions_key) || journal.find(record.key())) return std::nullopt;
-  auto plan = command.has_child_plan() ? command.child_plan() : plan_of_call(on, record.call());
-  const result<void> linked = plan ? link_definitions(on.tables, *plan->mutable_begin()->mutable_documents(),
-                                                      plan->begin().document().arguments(), on.state.limits)
-                                   : plan.failure();
-  if (linked || linked.failure().code != errc::failed_precondition) return std::nullopt;
-  return linked.failure();
+  const context& on = journal.on;
+  if ((record.call().definition().empty() && !command.has_child_plan()) || journal.find(record.key()))
+    return std::nullopt;
+  if (command.has_child_plan()) return find_refusal(on.tables, command.child_plan().begin(), on.state.limits);
+  const auto wanted = definition_of(record.call());
+  return wanted ? find_refusal(on.tables, *wanted, on.state.limits) : std::nullopt;
 }
 
 void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry) {

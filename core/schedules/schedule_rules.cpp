@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "base/task_scope.hpp"
+#include "core/definitions/refusals.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/records/definition_rows.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_work.hpp"
@@ -204,6 +206,11 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   v1::ScheduleStatus& status = *schedule->mutable_status();
   const std::string_view why = cut_text(command.message(), on.state.limits.reason_text_bytes_max);
   if (!changes_pause(command, status, why)) return accept(*schedule, true);
+  if (!command.is_paused()) {
+    const auto work = views::read_record<v1::ScheduledWork>(on.tables, table::schedule_work, key{}.u64(schedule->id()));
+    if (const auto refusal = work ? find_refusal(on.tables, *work, on.state.limits) : std::nullopt)
+      return refuse(errc::failed_precondition, "the schedule would skip every run, because " + refusal->message);
+  }
   const bool is_repeat = status.is_paused() == command.is_paused();
   status.set_is_paused_automatically(command.is_paused() && command.is_automatic());
   status.set_is_paused(command.is_paused());

@@ -242,6 +242,22 @@ TEST_CASE("an old definition with a command cannot be started or linked until it
   data.applied(caller);
 }
 
+TEST_CASE("a schedule is resumed only once the refused definition that it needs is stored again") {
+  const std::string plan = GENERATE("", R"(steps { name: "a" sub_plan { definition: "d" } })");
+  old_data data;
+  data.applied(define_command(stored_as::no_edition, plain_command));
+  const std::uint64_t id = data.applied(schedule_command(stored_as::edition_2028, plan)).schedule().id();
+  data.convert();
+  v1::Command resume;
+  resume.mutable_pause_schedule()->set_name("s");
+  CHECK_THAT(data.apply(resume).status().message(),
+             Catch::StartsWith("the schedule would skip every run") && Catch::Contains("apply it again"));
+  CHECK(schedule_status(data, id).is_paused());
+  data.applied(define_command(stored_as::edition_2028, plain_command));
+  data.applied(resume);
+  CHECK_FALSE(schedule_status(data, id).is_paused());
+}
+
 TEST_CASE("a run that calls a refused definition parks, and goes on once that is stored again") {
   const bool is_sub_plan = GENERATE(false, true);
   old_data data;

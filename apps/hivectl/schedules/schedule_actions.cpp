@@ -300,14 +300,6 @@ int set_schedule(session& context, const set_schedule_options& options) {
   }
   if (const auto set = set_definition(*connection, options, files, *request.mutable_spec()); !set)
     return fail(context, set.failure());
-  // The node would validate the stored plan again, and so change its shell code without notice.
-  if (options.plan_file.empty() && request.spec().has_plan() && !request.spec().plan().has_guarded_inputs()) {
-    return fail(
-        {errc::failed_precondition,
-         "the schedule's plan was stored before release 2.0, and an update could change what its shell code does",
-         {}},
-        "check the plan's file, and add --plan FILE");
-  }
   if (const auto sent = options.is_dry_run ? result<void>{} : files.upload(*connection); !sent)
     return fail(context, sent.failure());
   if (options.is_dry_run) locks.clear();

@@ -6,6 +6,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "client/client.hpp"
 #include "persistence/store.hpp"
 #include "tests/integration/support/process.hpp"
 #include "tests/migration/old_data.hpp"
@@ -124,6 +125,22 @@ TEST_CASE_METHOD(stored_work, "a definition that the conversion has refused runs
   }
   CHECK_THAT(done({"apply", "-f", plan_file}), Catch::Contains("updated; version 2"));
   done({"plan", "run", "d"});
+}
+
+TEST_CASE_METHOD(stored_work, "an old definition that a program has read is stored again only without its label") {
+  store_old_work();
+  start();
+  config::client_config settings;
+  settings.endpoint = endpoint;
+  const auto connection = connect(settings).value();
+  v1::DefinePlanRequest request;
+  *request.mutable_document() = connection->get_definition("d").value().document();
+  const auto refused = connection->define_plan(request);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().code == errc::failed_precondition);
+  CHECK_THAT(refused.failure().message, Catch::Contains("remove its label hive.rules"));
+  request.mutable_document()->clear_labels();
+  CHECK(connection->define_plan(request).value().definition().version() == 2);
 }
 
 TEST_CASE_METHOD(stored_work, "a schedule with an old plan is updated only together with its plan") {
