@@ -47,6 +47,7 @@
 #include "base/wall_clock.hpp"
 #include "config/config.hpp"
 #include "config/logging.hpp"
+#include "core/machine/level_rules.hpp"
 #include "core/queries/resource_figures.hpp"
 #include "core/records/failed_timers.hpp"
 #include "core/views/usage_summary.hpp"
@@ -313,6 +314,14 @@ result<void> convert_old_data(persistence::store& store, const config::node_conf
   return done;
 }
 
+/// A member would otherwise keep running, and wait for its tables to become readable.
+result<void> refuse_newer_data(persistence::store& store) try {
+  core::check_level(core::stored_level(*store.read()));
+  return {};
+} catch (const core::table_error& problem) {
+  return error{problem.code(), problem.what(), {}};
+}
+
 /// Serves until a signal comes. `last_resort` must outlive the call, because it limits the wait for the threads.
 result<void> serve(const config::node_config& settings, persistence::store& store, const sigset_t& signals,
                    std::optional<startup_watch>& watch, std::optional<exit_timer>& last_resort) {
@@ -514,6 +523,7 @@ int run(int argc, char** argv) {
   if (!store) return fail_with_data(*settings, store.failure());
   if (auto converted = convert_old_data(**store, *settings); !converted)
     return fail_with_data(*settings, converted.failure());
+  if (auto known = refuse_newer_data(**store); !known) return fail_with_data(*settings, known.failure());
   // A file of an earlier start must not pass for this one's.
   std::error_code ignored;
   std::filesystem::remove(std::filesystem::path(settings->node.data_dir) / "ports.json", ignored);

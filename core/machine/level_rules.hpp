@@ -2,7 +2,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: checks and raises the rules level.
+/// Checks and raises the rules level.
 namespace hive::core {
 
 /// Throws table_error, failed_precondition, if this program does not know the rules of that level.

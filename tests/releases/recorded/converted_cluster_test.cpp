@@ -89,4 +89,19 @@ TEST_CASE("members that are converted from format 1 at different points of the l
   CHECK(differing_tables(members, 0, 2) == std::vector<std::string>{});
 }
 
+TEST_CASE("a member whose data has a later rules level exits") {
+  cluster members(3);
+  members.wait_leader();
+  REQUIRE(members.stop(0) == 0);
+  {
+    const auto store = open_recorded_store(members.data_folder(0));
+    const auto tables = store->write();
+    tables->put(core::table::meta, "rules_level", core::key{}.u64(core::rules_level_max + 1));
+    REQUIRE(tables->commit());
+  }
+  CHECK_THROWS(members.start(0));
+  CHECK(members.hived(0).wait(std::chrono::seconds{10}) == 14);
+  CHECK_THAT(members.hived(0).output(), Catch::Contains("use the version that wrote the data, or a later one"));
+}
+
 }  // namespace hive::test
