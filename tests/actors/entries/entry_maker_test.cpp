@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "actors/entries/level_check.hpp"
 #include "core/state/assignment_size.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
@@ -395,6 +396,18 @@ TEST_CASE("free slots of a node alone are those that the tables leave, also when
     seen_free += one.seen_free;
   }
   CHECK(seen_free > 500);
+}
+
+TEST_CASE("a command with a field of a later rules level is refused before it enters the log") {
+  v1::Command command;
+  v1::Definition& definition = *command.mutable_remember_call()->mutable_record()->add_outcomes()->mutable_definition();
+  CHECK_FALSE(check_against_level(command, core::rules_level_min));
+  definition.set_refusal("old");
+  const auto refusal = check_against_level(command, core::rules_level_min);
+  REQUIRE(refusal);
+  CHECK(refusal->code == errc::failed_precondition);
+  CHECK_THAT(refusal->field, Catch::Contains("refusal"));
+  CHECK_FALSE(check_against_level(command, core::rules_level_max));
 }
 
 }  // namespace hive
