@@ -76,7 +76,7 @@ class RunLoop(asyncio.AbstractEventLoop):
         return bool(self._timers)
 
     def has_job(self) -> bool:
-        """Whether the function waits for a thread, or for a client's call. Call at rest."""
+        """Whether the function waits for a thread, or for a client's call. Call between callbacks."""
         return bool(self._jobs or self._thread_waits)
 
     def has_only_ordered_jobs(self) -> bool:
@@ -234,14 +234,14 @@ class RunLoop(asyncio.AbstractEventLoop):
         self._wake()
 
     def call_soon_threadsafe(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
-        if host_loop() is not self.host and in_step.get() is None:
+        """An unknown thread is a bug during a journal call, because a replay may see the two in another order."""
+        if host_loop() is not self.host and in_step.get() is None and self.machine.is_waiting:
             self.call_soon(self._check_thread)
         return self.call_soon(callback, *args, context=context)
 
     def _check_thread(self) -> None:
-        """An unknown thread is a bug during a journal call, because a replay may see the two in another order. This
-        runs on the loop, because a thread can end before the code that has started it begins to wait."""
-        if not self.has_job() and self.machine.ending is None and self.machine.is_waiting:
+        """Runs on the loop, because a known thread can end before the code that has started it begins to wait."""
+        if not self.has_job() and self.machine.ending is None:
             self._refuse(f"{_THREAD_WAIT}, during a journal call; move that wait into a step")
 
     def _refuse(self, message: str) -> None:
