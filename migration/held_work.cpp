@@ -5,10 +5,10 @@
 
 #include "base/plan_flags.hpp"
 #include "base/wall_clock.hpp"
-#include "core/definitions/refusals.hpp"
 #include "core/records/conversion_notice.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/schedules/scheduled_call.hpp"
 #include "core/tables/scans.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/text_rules.hpp"
@@ -108,7 +108,8 @@ position refuse_old_definitions(workspace& work) {
     add_old_label(*stored.mutable_document());
     stored.mutable_definition()->set_refusal("version " + std::to_string(stored.definition().version()) +
                                              " of the definition " + core::in_quotes(stored.definition().name()) + " " +
-                                             what_changed + ", and apply it again");
+                                             what_changed +
+                                             ", and apply it again. Update whatever names this version by its number");
     work.row_context().tables.put(table::definition_version, at, stored.SerializeAsString());
     update_head(work.tables(), stored);
     work.tables().put(table::meta, core::refused_definitions_key, {});
@@ -122,14 +123,16 @@ position pause_old_schedules(workspace& work) {
     const auto schedule = core::views::read_record<v1::Schedule>(work.tables(), table::schedule, at);
     if (!schedule) return;
     const bool could_differ = schedule_could_differ(scheduled);
-    if (could_differ || core::find_refusal(work.tables(), scheduled, work.settings().limits))
+    if (could_differ || core::find_schedule_refusal(work.tables(), scheduled, work.settings().limits))
       pause_schedule(work, *schedule);
     if (!could_differ_if_stored_again(scheduled.create_plan())) return;
     add_old_label(*scheduled.mutable_plan());
     // A trigger or a backfill starts runs even while the schedule is paused.
-    if (could_differ) add_old_label(*scheduled.mutable_create_plan()->mutable_begin()->mutable_parent_spec());
+    if (could_differ) {
+      add_old_label(*scheduled.mutable_create_plan()->mutable_begin()->mutable_parent_spec());
+      hold_old_label(work);
+    }
     work.row_context().tables.put(table::schedule_work, at, scheduled.SerializeAsString());
-    if (could_differ) hold_old_label(work);
   });
 }
 

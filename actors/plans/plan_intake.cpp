@@ -229,17 +229,8 @@ void leave_out_labels(google::protobuf::RepeatedPtrField<v1::Label>& labels, con
   labels.erase(std::remove_if(labels.begin(), labels.end(), is_in_document), labels.end());
 }
 
-bool is_old_label(const v1::Label& label) { return label.key() == old_label_key && label.value() == old_label_value; }
-
 /// Sets what the request says beside its document.
 result<void> begin_commands(v1::CreatePlanRequest& request, const core::core_limits& limits, v1::BeginPlan& begin) {
-  if (std::ranges::any_of(request.document().labels(), is_old_label)) {
-    return error{errc::failed_precondition,
-                 "this plan was stored before release 2.0, whose rules could give another result. Check it against "
-                 "docs/upgrade/2.0.md. Then give its file again, as with hivectl schedule update --plan FILE, or "
-                 "remove its label hive.rules",
-                 "labels"};
-  }
   begin.set_parent_task_id(request.parent_task_id());
   begin.set_idempotency_key(request.idempotency_key());
   if (request.parent_task_id() == 0) {

@@ -40,7 +40,7 @@ bool is_outdated(const v1::WorkerSpec& spec) {
 result<void> prepare_registration(const service_context& context, v1::RegisterWorkerRequest& request) {
   v1::WorkerSpec& spec = *request.mutable_spec();
   if (is_outdated(spec)) {
-    // If the error named journal_level, a worker of 1.2.0 would register again without its workflows.
+    // If the error's field were journal_level, a worker of 1.2.0 would register again without its workflows.
     return error{errc::invalid_argument, "upgrade this worker: it needs release 1.4.0 or later, or journal_level 23",
                  "spec"};
   }

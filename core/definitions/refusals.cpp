@@ -20,10 +20,10 @@ std::optional<error> find_refusal(const table_reader& tables, const v1::Definiti
   auto stored = read_definition(tables, call.name(), call.version());
   if (!stored) return std::nullopt;
   if (auto usable = check_usable(*stored); !usable) return usable.failure();
-  // A parameter may choose a sub-plan. A schedule's arguments may not resolve until it fires.
-  const auto resolved = resolve_call(*stored, call, limits);
+  const auto resolved = resolve_call(*stored, call, limits);  // a parameter may choose a sub-plan
+  if (!resolved) return std::nullopt;
   v1::BeginPlan& plan = *stored->mutable_create_plan()->mutable_begin();
-  plan.mutable_document()->set_arguments(resolved ? resolved->json : call.arguments());
+  plan.mutable_document()->set_arguments(resolved->json);
   return find_refusal(tables, plan, limits);
 }
 

@@ -16,10 +16,4 @@ std::optional<error> find_refusal(const table_reader& tables, const v1::BeginPla
 std::optional<error> find_refusal(const table_reader& tables, const v1::DefinitionCall& call,
                                   const core_limits& limits);
 
-inline std::optional<error> find_refusal(const table_reader& tables, const v1::ScheduledWork& work,
-                                         const core_limits& limits) {
-  return work.has_definition() ? find_refusal(tables, work.definition(), limits)
-                               : find_refusal(tables, work.create_plan().begin(), limits);
-}
-
 }  // namespace hive::core

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/nearest_name.hpp"
+#include "base/plan_flags.hpp"
 #include "core/plan_validation/checked_plan.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plan_validation/expression_check.hpp"
@@ -296,6 +297,14 @@ result<std::vector<bool>> find_targeted(const plan_steps& steps, const sorted_st
 }  // namespace
 
 result<void> check_head(const v1::PlanDocument& document, const core_limits& limits) {
+  const auto is_old = [](const v1::Label& one) { return one.key() == old_label_key && one.value() == old_label_value; };
+  if (std::ranges::any_of(document.labels(), is_old)) {
+    return error{errc::failed_precondition,
+                 "this plan was stored before release 2.0, whose rules could give another result. Check it against "
+                 "docs/upgrade/2.0.md. Then remove its label hive.rules, or give its file again. For a schedule, run "
+                 "hivectl schedule update --plan FILE",
+                 "labels"};
+  }
   if (!document.name().empty()) {
     if (auto checked = check_name(document.name(), limits.name_bytes_max, "name"); !checked) return checked;
   }

@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "base/task_scope.hpp"
-#include "core/definitions/refusals.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_work.hpp"
+#include "core/schedules/scheduled_call.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/state/apply_sets.hpp"
 #include "core/validation/schedule_check.hpp"
@@ -150,6 +150,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
                   "there are " + std::to_string(schedules_max) + " schedules already: delete unused ones first");
   }
   schedule_content content = content_of(on, command);
+  if (const auto refusal = find_schedule_refusal(on.tables, content.work, on.state.limits)) return refuse(*refusal);
   v1::Schedule schedule = known ? *known : v1::Schedule{};
   content.spec.set_apply_set(next_apply_set(content.spec, schedule.spec()));
   *schedule.mutable_spec() = std::move(content.spec);
@@ -208,8 +209,8 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   if (!changes_pause(command, status, why)) return accept(*schedule, true);
   if (!command.is_paused()) {
     const auto work = views::read_record<v1::ScheduledWork>(on.tables, table::schedule_work, key{}.u64(schedule->id()));
-    if (const auto refusal = work ? find_refusal(on.tables, *work, on.state.limits) : std::nullopt)
-      return refuse(errc::failed_precondition, "the schedule would skip every run, because " + refusal->message);
+    if (const auto refusal = work ? find_schedule_refusal(on.tables, *work, on.state.limits) : std::nullopt)
+      return refuse(*refusal);
   }
   const bool is_repeat = status.is_paused() == command.is_paused();
   status.set_is_paused_automatically(command.is_paused() && command.is_automatic());

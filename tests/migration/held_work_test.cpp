@@ -242,7 +242,7 @@ TEST_CASE("an old definition with a command cannot be started or linked until it
   data.applied(caller);
 }
 
-TEST_CASE("a schedule is resumed only once the refused definition that it needs is stored again") {
+TEST_CASE("a schedule is set or resumed only once the refused definition that it needs is stored again") {
   const std::string plan = GENERATE("", R"(steps { name: "a" sub_plan { definition: "d" } })");
   old_data data;
   data.applied(define_command(stored_as::no_edition, plain_command));
@@ -253,6 +253,9 @@ TEST_CASE("a schedule is resumed only once the refused definition that it needs 
   CHECK_THAT(data.apply(resume).status().message(),
              Catch::StartsWith("the schedule would skip every run") && Catch::Contains("apply it again"));
   CHECK(schedule_status(data, id).is_paused());
+  v1::Command another = schedule_command(stored_as::edition_2028, plan);
+  another.mutable_set_schedule()->mutable_spec()->set_name("t");
+  CHECK_THAT(data.apply(another).status().message(), Catch::StartsWith("the schedule would skip every run"));
   data.applied(define_command(stored_as::edition_2028, plain_command));
   data.applied(resume);
   CHECK_FALSE(schedule_status(data, id).is_paused());

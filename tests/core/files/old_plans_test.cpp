@@ -70,7 +70,7 @@ TEST_CASE("from rules level 24, a stored step fails if a value would reach a she
   REQUIRE(on.lease() == step_names{"first"});
   on.complete("first", R"("a; b")");
   CHECK(on.lease().size() == (level == 23 ? 1 : 0));
-  CHECK(on.status("filled").state() == (level == 23 ? v1::TASK_STATE_ASSIGNED : v1::TASK_STATE_FAILED));
+  CHECK(on.status("filled").state() == (level == 23 ? v1::TASK_STATE_LEASED : v1::TASK_STATE_FAILED));
 }
 
 TEST_CASE_METHOD(old_plan_fixture, "an old plan misses the cache, and stores nothing in it") {

@@ -23,7 +23,7 @@ RETENTION = {"HIVE_TASKS_RETENTION_MS": "315360000000", "HIVE_EVENTS_RETENTION_M
 APPS = {"python": [sys.executable, "-B", HERE / "app.py"], "typescript": ["node", HERE / "app.mjs"]}
 REFUSAL = (
     'version 2 of the definition "shout" was stored before release 2.0, whose rules could give another result. '
-    "Check its file against docs/upgrade/2.0.md, and apply it again"
+    "Check its file against docs/upgrade/2.0.md, and apply it again. Update whatever names this version by its number"
 )
 
 

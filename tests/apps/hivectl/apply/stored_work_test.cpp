@@ -139,6 +139,12 @@ TEST_CASE_METHOD(stored_work, "an old definition that a program has read is stor
   REQUIRE_FALSE(refused);
   CHECK(refused.failure().code == errc::failed_precondition);
   CHECK_THAT(refused.failure().message, Catch::Contains("remove its label hive.rules"));
+  v1::DefinePlanRequest outer;
+  outer.set_name("outer");
+  v1::PlanStepSpec& step = *outer.mutable_document()->add_steps();
+  step.set_name("a");
+  *step.mutable_sub_plan()->mutable_document() = request.document();
+  CHECK_THAT(connection->define_plan(outer).failure().message, Catch::Contains("remove its label hive.rules"));
   request.mutable_document()->clear_labels();
   CHECK(connection->define_plan(request).value().definition().version() == 2);
 }
