@@ -222,6 +222,7 @@ expectation task_model::control_plan(const v1::ControlPlan& command) {
       return accept(id);
     case v1::ControlPlan::ACTION_RETRY:
       if (state != v1::PLAN_STATE_FAILED && state != v1::PLAN_STATE_CANCELED) return refuse(errc::failed_precondition);
+      if (holder_of(tasks_.at(id).spec.unique().key()) != 0) return refuse(errc::already_exists);
       plan.state = v1::PLAN_STATE_RUNNING;
       plan.reason = v1::REASON_UNSPECIFIED;
       arm_total(id);
