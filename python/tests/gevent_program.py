@@ -51,9 +51,9 @@ def workers():
     def with_own_loop(ctx: Context) -> list:
         async def main():
             await asyncio.to_thread(both_run.wait, SECONDS)
-            return [await ctx.step("inner", lambda: 1), (await get_task(ctx.task_id)).state in ("leased", "running")]
+            return (await get_task(ctx.task_id)).state in ("leased", "running")
 
-        return [*asyncio.run(main()), ctx.step("outer", lambda: 2)]
+        return [ctx.step("before", lambda: 1), asyncio.run(main()), ctx.step("after", lambda: 2)]
 
     with Worker(tasks=[ping, order, with_threads, with_own_loop], slots=4):
         assert ping.submit().result(SECONDS) == "pong"
