@@ -106,8 +106,6 @@ void add_process_options(CLI::App& command, load_process& into) {
   command.add_option("--offers-resources", into.offers_resources);
   command.add_option("--latencies", into.latencies);
   command.add_option("--runs", into.runs);
-  command.add_option("--counters", into.counters);
-  command.add_option("--index", into.index);
 }
 
 }  // namespace
@@ -138,9 +136,7 @@ int main(int argument_count, char** arguments) {
   }
   load_process told;
   auto* const worker = app.add_subcommand("worker-process", "")->group("");
-  auto* const subscriber = app.add_subcommand("subscriber-process", "")->group("");
   add_process_options(*worker, told);
-  add_process_options(*subscriber, told);
   hive::command_line::refuse_nonsense(app, {});
   if (const auto bad = hive::command_line::find_bad_argument(argument_count, arguments); !bad.empty()) {
     std::cerr << "hive-bench: " << bad << "\n";
@@ -156,7 +152,6 @@ int main(int argument_count, char** arguments) {
   }
   try {
     if (worker->parsed()) return run_worker_process(told);
-    if (subscriber->parsed()) return run_subscribers(told);
     watch_signals();
     for (const auto& one : commands) {
       if (one.command->parsed()) return run_scenario(one);

@@ -67,8 +67,6 @@ const std::vector<option_entry>& entries() {
                                  "Use random idempotency keys, like UUIDs, instead of the client's ascending ones");
        },
        [](const options& from) { return nlohmann::json(from.has_scattered_keys); }},
-      number("subscribers", &options::subscribers, 1, 10'000, "Number of event subscriptions"),
-      number("processes", &options::processes, 1, 64, "Processes that host the workers or subscribers"),
       number("layers", &options::layers, 1, 1'000'000, "Layers of the random graph"),
       number("needs", &options::needs, 1, 1'000, "Maximum dependencies of a step on the previous layer"),
       number("seed", &options::seed, 0, 9e15, "Seed of the random choices"),

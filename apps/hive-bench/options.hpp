@@ -17,15 +17,13 @@ struct bench_options {
   unsigned payload_bytes = 150;
   unsigned batch = 1'000;
   std::uint64_t waiting = 0;
-  std::uint64_t count = 0;      // tasks, steps or subscribers' events; the scenario says which
+  std::uint64_t count = 0;      // tasks or steps; the scenario says which
   double duration_seconds = 0;  // 0: as many as `count` says
   std::uint64_t warm_up = 0;    // tasks before the measurement
   double rate = 0;              // open loop, a second; 0: closed loop
   unsigned in_flight = 5'000;   // closed loop: calls at a time, all clients together
   bool is_coalescing = true;
   bool has_scattered_keys = false;  // else the SDK makes the idempotency keys, which ascend
-  unsigned subscribers = 1'000;
-  unsigned processes = 4;  // that hold the workers or subscribers
   unsigned layers = 100;
   unsigned needs = 3;
   std::uint64_t seed = 1;
@@ -42,11 +40,7 @@ struct bench_options {
   double retention_seconds = 0;            // 0: chosen from the duration
   std::string plot_file;
   std::string samples_file;
-  // Of each task; no options: scenarios set them.
-  std::string limit;
-  unsigned limit_keys = 0;  // in turn; 0: the one without a name
-  unsigned fair_keys = 0;   // in turn; 0: none
-  bool asks_for_core = false;
+  bool asks_for_core = false;  // each task does; no option sets this
 };
 
 /// Names of the options that a scenario may take: the long option without dashes ("payload-bytes").

@@ -105,12 +105,6 @@ const std::vector<scenario>& scenarios() {
        "First measures the cost of an array that no worker takes. Then runs one with workers, and measures the time "
        "to\n"
        "its first item (array_first_item_ms), its throughput, and the latency of plan status meanwhile."},
-      {"limits",
-       "N no-op tasks behind a concurrency limit of 1; throughput with no limit and with an unsaturated one",
-       {"clients", "workers", "slots", "payload-bytes", "batch", "count", "waiting", "in-flight", "nodes", "connect",
-        "folder"},
-       with([](bench_options& made) { made.count = 10'000; }),
-       run_limits},
       {"resources",
        "throughput of no-op tasks that ask for one core, compared with plain ones",
        {"clients", "workers", "slots", "payload-bytes", "count", "in-flight", "nodes", "folder"},
@@ -172,76 +166,18 @@ const std::vector<scenario>& scenarios() {
        "a round trip to a remote actor over loopback (floor_request_*), and waking a sleeping thread "
        "(floor_switch_*).\n"
        "A create takes at least the first two, plus some thread switches."},
-      {"events-fanout",
-       "N events at a fixed rate to many subscribers; dispatch latency with and without them",
-       {"workers", "slots", "payload-bytes", "subscribers", "processes", "count", "warm-up", "rate", "nodes", "connect",
-        "folder"},
-       with([](bench_options& made) {
-         made.count = 1'000;
-         made.warm_up = 100;
-         made.rate = 100;
-       }),
-       run_fanout},
       {"backlog",
        "throughput, dispatch latency and resource use with a backlog of N tasks of another type",
        {"clients", "workers", "slots", "payload-bytes", "batch", "coalescing", "scattered-keys", "count", "in-flight",
         "nodes", "connect", "folder"},
        with([](bench_options& made) { made.count = 1'000'000; }),
        run_backlog},
-      {"workers",
-       "resource use of the nodes with many idle workers",
-       {"workers", "slots", "processes", "duration", "nodes", "folder"},
-       with([](bench_options& made) {
-         made.workers = 1'000;
-         made.slots = 1;
-         made.duration_seconds = 10;
-       }),
-       run_workers},
       {"restart",
        "restart time of a node with N stored tasks",
        {"clients", "payload-bytes", "batch", "count", "folder"},
        with([](bench_options& made) { made.count = 1'000'000; }),
        run_restart,
        "this scenario restarts a standalone node; for a cluster, use the failover scenario"},
-      {"mixed",
-       "tasks at a fixed rate, plans, subscribers and a reader, all at once",
-       {"clients", "workers", "slots", "payload-bytes", "coalescing", "duration", "rate", "subscribers", "processes",
-        "needs", "nodes", "connect", "folder"},
-       with([](bench_options& made) {
-         made.duration_seconds = 10;
-         made.rate = 2'000;
-         made.subscribers = 10;
-         made.processes = 1;
-       }),
-       run_mixed},
-      {"http-create",
-       "create throughput over HTTP, one task per request, compared with the C++ client",
-       {"clients", "payload-bytes", "count", "warm-up", "folder"},
-       with([](bench_options& made) {
-         made.clients = 16;
-         made.count = 20'000;
-         made.warm_up = 2'000;
-       }),
-       run_http_create,
-       "this scenario runs on a single node"},
-      {"http-claim",
-       "no-op tasks through one worker that claims and reports over HTTP",
-       {"clients", "slots", "payload-bytes", "batch", "count", "folder"},
-       with([](bench_options& made) {
-         made.slots = 64;
-         made.count = 50'000;
-       }),
-       run_http_claim,
-       "this scenario runs on a single node"},
-      {"sse",
-       "resource use and dispatch latency with many idle HTTP event streams",
-       {"subscribers", "count", "folder"},
-       with([](bench_options& made) {
-         made.subscribers = 5'000;
-         made.count = 500;
-       }),
-       run_sse,
-       "this scenario runs on a single node"},
       {"failover",
        "time from kill -9 of the leader to the next acknowledged create",
        {"payload-bytes", "tries", "writers", "nodes", "folder"},
@@ -255,32 +191,6 @@ const std::vector<scenario>& scenarios() {
        "(failover_return_*_seconds).\n"
        "--writers more clients write throughout. Finally, every acknowledged task is read from every node. If one is\n"
        "missing or duplicated, the run fails and prints no results."},
-      {"transfer",
-       "time for a planned leadership transfer, and until the new leader accepts a write",
-       {"payload-bytes", "tries", "writers", "nodes", "folder"},
-       with([](bench_options& made) { made.nodes = 3; }),
-       run_transfer,
-       {},
-       "a transfer needs a cluster of 3 or 5 nodes",
-       "Each try transfers leadership to the most up-to-date voter, as hivectl cluster transfer does. It measures the\n"
-       "request (transfer_request_latency_*), and the time from its start until the new leader acknowledges a create\n"
-       "(transfer_write_latency_*). --writers more clients write throughout. Finally, every acknowledged task is read\n"
-       "from every node."},
-      {"read-consistency",
-       "latency of local and linearizable reads, at the leader and at a follower",
-       {"payload-bytes", "count", "warm-up", "nodes", "folder"},
-       with([](bench_options& made) {
-         made.nodes = 3;
-         made.count = 5'000;
-         made.warm_up = 200;
-       }),
-       run_read_consistency,
-       {},
-       "this scenario needs a cluster: all reads of a standalone node are linearizable",
-       "A local read returns what the node has applied. A linearizable read returns every acknowledged write, which "
-       "needs\n"
-       "a round trip to a quorum. One client alternates between the two, one request at a time.\n"
-       "read_*_linearizable_extra_* is the difference between their quantiles."},
   });
   return all;
 }

@@ -41,8 +41,6 @@ figures run_chain(const bench_options& options, const progress& tell);
 figures run_random(const bench_options& options, const progress& tell);
 // array_scenarios.cpp
 figures run_array(const bench_options& options, const progress& tell);
-// limit_scenarios.cpp
-figures run_limits(const bench_options& options, const progress& tell);
 // resource_scenarios.cpp
 figures run_resources(const bench_options& options, const progress& tell);
 figures run_resource_backlog(const bench_options& options, const progress& tell);
@@ -50,22 +48,12 @@ figures run_resource_backlog(const bench_options& options, const progress& tell)
 figures run_growth(const bench_options& options, const progress& tell);
 // capacity_scenarios.cpp
 figures run_backlog(const bench_options& options, const progress& tell);
-figures run_workers(const bench_options& options, const progress& tell);
 figures run_restart(const bench_options& options, const progress& tell);
 // steady_scenarios.cpp
 figures run_steady(const bench_options& options, const progress& tell);
 // process_scenarios.cpp
 figures run_processes(const bench_options& options, const progress& tell);
-// event_scenarios.cpp
-figures run_fanout(const bench_options& options, const progress& tell);
-figures run_mixed(const bench_options& options, const progress& tell);
-// http_scenarios.cpp
-figures run_http_create(const bench_options& options, const progress& tell);
-figures run_http_claim(const bench_options& options, const progress& tell);
-figures run_sse(const bench_options& options, const progress& tell);
 // cluster_scenarios.cpp
 figures run_failover(const bench_options& options, const progress& tell);
-figures run_transfer(const bench_options& options, const progress& tell);
-figures run_read_consistency(const bench_options& options, const progress& tell);
 
 }  // namespace hive::bench

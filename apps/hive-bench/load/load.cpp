@@ -69,17 +69,13 @@ class open_calls {
   std::deque<std::future<result<task_change>>> calls_;
 };
 
-v1::TaskSpec limited_task_of(const std::string& type, const bench_options& options) {
+v1::TaskSpec requested_task_of(const std::string& type, const bench_options& options) {
   auto spec = task_of(type, {}, options.payload_bytes);
-  if (!options.limit.empty()) spec.add_limits()->set_name(options.limit);
   if (options.asks_for_core) *spec.add_resources() = make_label("cpus", "1");
   return spec;
 }
 
-/// The `index`th of them.
-v1::TaskSpec with_keys(v1::TaskSpec spec, const bench_options& options, std::uint64_t index) {
-  if (options.limit_keys != 0) spec.mutable_limits(0)->set_key(std::to_string(index % options.limit_keys));
-  if (options.fair_keys != 0) spec.mutable_fairness()->set_key(std::to_string(index % options.fair_keys));
+v1::TaskSpec with_key(v1::TaskSpec spec, const bench_options& options) {
   if (options.has_scattered_keys) spec.set_idempotency_key(random_uuid());
   return spec;
 }
@@ -186,8 +182,8 @@ load_result run_load(const bench_cluster& cluster, const bench_options& options,
   const auto recorded = [&](std::uint64_t, std::int64_t due_ns) {
     return task_of("record", std::to_string(is_recorded ? due_ns : 0), options.payload_bytes);
   };
-  const auto plain = [&, spec = limited_task_of("noop", options)](std::uint64_t index, std::int64_t) {
-    return with_keys(spec, options, index);
+  const auto plain = [&, spec = requested_task_of("noop", options)](std::uint64_t, std::int64_t) {
+    return with_key(spec, options);
   };
   return run_load(cluster, options, count,
                   options.rate > 0 ? task_source{"record", recorded} : task_source{"noop", plain}, tell);
@@ -228,7 +224,7 @@ void create_in_batches(const bench_cluster& cluster, const bench_options& option
                        std::uint64_t count, const progress& tell) {
   constexpr std::size_t batches_in_flight = 8;
   std::atomic<std::uint64_t> sent{0};
-  const auto spec = limited_task_of(type, options);
+  const auto spec = requested_task_of(type, options);
   run_threads(options.clients, [&](unsigned index) {
     const auto connection = cluster.connect(options.is_coalescing);
     std::deque<std::future<result<std::vector<result<task_change>>>>> calls;
@@ -242,8 +238,8 @@ void create_in_batches(const bench_cluster& cluster, const bench_options& option
       if (first >= count) break;
       const auto size = std::min<std::uint64_t>(options.batch, count - first);
       std::vector<v1::TaskSpec> specs(size, spec);
-      if (options.limit_keys != 0 || options.fair_keys != 0 || options.has_scattered_keys) {
-        for (std::uint64_t i = 0; i < size; ++i) specs[i] = with_keys(std::move(specs[i]), options, first + i);
+      if (options.has_scattered_keys) {
+        for (v1::TaskSpec& one : specs) one = with_key(std::move(one), options);
       }
       calls.push_back(connection->async().create_tasks(std::move(specs)));
       if (index == 0) tell(first, count);

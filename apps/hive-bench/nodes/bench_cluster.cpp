@@ -3,8 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
-#include <numeric>
 #include <stdexcept>
 
 #include "apps/hive-bench/nodes/free_ports.hpp"
@@ -50,7 +48,6 @@ bench_cluster::bench_cluster(const bench_options& options)
 
 bench_cluster::~bench_cluster() {
   workers_.clear();
-  subscribers_.clear();
   // All at once: one after another would hand leadership on to the next that ends.
   for (auto& one : nodes_) one.terminate();
 }
@@ -90,10 +87,9 @@ std::shared_ptr<client> bench_cluster::connect(bool is_coalescing) const {
   return connect_with(settings);
 }
 
-std::shared_ptr<client> bench_cluster::connect_to(std::size_t index, const std::string& reads) const {
+std::shared_ptr<client> bench_cluster::connect_to(std::size_t index) const {
   auto settings = bench_client_config(nodes_.at(index).endpoint());
   settings.prefer = "any";
-  settings.reads = reads;
   // Use a second actor system, which is never destroyed. The clients of one system share a socket to each node, and a
   // client that follows the leader closes it when the leader changes.
   static const auto* const second = new std::shared_ptr<runtime>(std::make_shared<runtime>());
@@ -186,51 +182,6 @@ void bench_cluster::stop_workers() {
 }
 
 latency_histogram bench_cluster::take_dispatch_latencies() { return std::exchange(dispatch_latencies_, {}); }
-
-void bench_cluster::start_subscribers(unsigned count, unsigned processes, const std::string& name) {
-  counter_file_ = next_file("counters");
-  std::ofstream{counter_file_} << std::string(4096, '\0');
-  processes = std::min(processes, count);
-  const auto log = folder_.path() / "subscriber.log";
-  for (unsigned index = 0; index < processes; ++index) {
-    const unsigned share = count / processes + (index < count % processes ? 1 : 0);
-    subscriber_files_.push_back(next_file("deliveries"));
-    subscribers_.push_back(
-        std::make_unique<child>(std::vector<std::string>{own_program().string(), "subscriber-process", "--endpoint",
-                                                         endpoints(), "--name", name, "--count", std::to_string(share),
-                                                         "--latencies", subscriber_files_.back().string(), "--counters",
-                                                         counter_file_.string(), "--index", std::to_string(index)},
-                                log.string()));
-  }
-  // A node counts only its own subscribers, and these may have reached any member.
-  const auto is_ready = [](const std::filesystem::path& file) {
-    return std::filesystem::exists(file.string() + ".ready");
-  };
-  if (!poll_until([&] { return std::ranges::all_of(subscriber_files_, is_ready); }, cluster_start_patience))
-    throw std::runtime_error("the subscribers did not start: " + read_whole_file(log));
-}
-
-std::uint64_t bench_cluster::delivered_count() const {
-  std::ifstream file{counter_file_, std::ios::binary};
-  std::vector<std::uint64_t> counters(subscriber_files_.size());
-  file.read(reinterpret_cast<char*>(counters.data()),
-            static_cast<std::streamsize>(counters.size() * sizeof(std::uint64_t)));
-  std::uint64_t sum = 0;
-  for (const auto one : counters) sum += one;
-  return sum;
-}
-
-latency_histogram bench_cluster::stop_subscribers() {
-  for (const auto& one : subscribers_) one->terminate();
-  subscribers_.clear();
-  latency_histogram all;
-  for (const auto& file : subscriber_files_) {
-    if (!std::filesystem::exists(file)) throw std::runtime_error("a subscriber process failed");
-    all.merge(latency_histogram::load(file));
-  }
-  subscriber_files_.clear();
-  return all;
-}
 
 std::uint64_t bench_cluster::server_memory_bytes() const {
   return std::accumulate(nodes_.begin(), nodes_.end(), std::uint64_t{0},

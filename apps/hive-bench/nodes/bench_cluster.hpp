@@ -15,8 +15,8 @@
 namespace hive::bench {
 
 /// What a scenario runs against: one hived of its own that stands alone, or several that are a cluster, on a temporary
-/// folder (or what runs at options.endpoint already), and processes with workers or subscribers. Clients, workers and
-/// subscribers know all nodes and follow the leader. Figures of the server are sums over its own nodes, and 0 if they
+/// folder (or what runs at options.endpoint already), and processes with workers. Clients and workers
+/// know all nodes and follow the leader. Figures of the server are sums over its own nodes, and 0 if they
 /// are not its own. Failures are std::runtime_error.
 class bench_cluster {
  public:
@@ -36,8 +36,8 @@ class bench_cluster {
   /// Own nodes, by index.
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   [[nodiscard]] bench_node& node(std::size_t index) { return nodes_.at(index); }
-  /// A client that stays at this node, whatever its role; `reads` as in client_config.
-  [[nodiscard]] std::shared_ptr<client> connect_to(std::size_t index, const std::string& reads = "local") const;
+  /// A client that stays at this node, whatever its role.
+  [[nodiscard]] std::shared_ptr<client> connect_to(std::size_t index) const;
   /// The node that this client has taken for the leader.
   [[nodiscard]] std::size_t leader_of(client& connection) const;
   /// Until every own member is reached by the leader, and has what the leader had committed when this was called.
@@ -53,13 +53,6 @@ class bench_cluster {
   latency_histogram take_dispatch_latencies();
   /// Where a worker process that has run tasks of type "traced" saves its task_runs when it ends. Only one may do so.
   [[nodiscard]] std::filesystem::path runs_file() const { return folder() / "task-runs"; }
-
-  /// Starts `count` subscriptions to the events `name`, spread over so many processes, and waits for them.
-  void start_subscribers(unsigned count, unsigned processes, const std::string& name);
-  /// Events that all subscribers together have got so far.
-  [[nodiscard]] std::uint64_t delivered_count() const;
-  /// Ends them; how long after the time in its data each event came.
-  latency_histogram stop_subscribers();
 
   /// Memory of the nodes' processes outside of the page cache, in bytes.
   [[nodiscard]] std::uint64_t server_memory_bytes() const;
@@ -82,9 +75,6 @@ class bench_cluster {
   std::deque<bench_node> nodes_;
   std::vector<std::unique_ptr<child>> workers_;
   std::vector<std::filesystem::path> worker_files_;
-  std::vector<std::unique_ptr<child>> subscribers_;
-  std::vector<std::filesystem::path> subscriber_files_;
-  std::filesystem::path counter_file_;
   unsigned files_ = 0;
   latency_histogram dispatch_latencies_;
 };

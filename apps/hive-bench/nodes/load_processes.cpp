@@ -1,13 +1,9 @@
 #include "apps/hive-bench/nodes/load_processes.hpp"
 
-#include <fcntl.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
-#include <atomic>
 #include <csignal>
 #include <cstdlib>
-#include <fstream>
 #include <latch>
 #include <memory>
 #include <mutex>
@@ -82,29 +78,6 @@ class traced_handler {
   task_runs runs_;
 };
 
-// One counter in a file that the benchmark reads while this process runs.
-class shared_counter {
- public:
-  shared_counter(const std::string& file, unsigned index) {
-    const int descriptor = ::open(file.c_str(), O_RDWR | O_CLOEXEC);
-    if (descriptor < 0) throw std::runtime_error("cannot open " + file);
-    void* const mapped = ::mmap(nullptr, page_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
-    ::close(descriptor);
-    if (mapped == MAP_FAILED) throw std::runtime_error("cannot map " + file);
-    counters_ = static_cast<std::atomic<std::uint64_t>*>(mapped);
-    mine_ = counters_ + index;
-  }
-  ~shared_counter() { ::munmap(counters_, page_bytes); }
-  shared_counter(const shared_counter&) = delete;
-  shared_counter& operator=(const shared_counter&) = delete;
-  void increment() { mine_->fetch_add(1, std::memory_order_relaxed); }
-
- private:
-  static constexpr std::size_t page_bytes = 4096;
-  std::atomic<std::uint64_t>* counters_ = nullptr;
-  std::atomic<std::uint64_t>* mine_ = nullptr;
-};
-
 }  // namespace
 
 config::client_config bench_client_config(const std::string& endpoint) {
@@ -154,32 +127,6 @@ int run_worker_process(const load_process& told) {
   ending.count_down();
   for (auto& one : workers) one->wait(5s);
   traced.save(told.runs);
-  latencies.save(told.latencies);
-  return 0;
-}
-
-int run_subscribers(const load_process& told) {
-  const auto signals = block_signals();
-  shared_counter delivered{told.counters, told.index};
-  shared_histogram latencies;
-  const auto connection = hive::connect(bench_client_config(told.endpoint));
-  if (!connection) throw std::runtime_error(to_string(connection.failure()));
-  std::vector<subscription> subscriptions;
-  for (unsigned index = 0; index < told.count; ++index) {
-    subscribe_options options;
-    options.filter.add_names(told.name);
-    auto made = (*connection)->subscribe(options, [&](const v1::Event& event) {
-      const auto now = monotonic_ns();
-      delivered.increment();
-      const auto intended = std::atoll(event.task().data().c_str());
-      if (intended != 0) latencies.add(now - intended);
-    });
-    if (!made) throw std::runtime_error(to_string(made.failure()));
-    subscriptions.push_back(std::move(*made));
-  }
-  std::ofstream{std::string{told.latencies} + ".ready"}.close();  // bench_cluster waits for this file
-  wait_for_end(signals);
-  subscriptions.clear();
   latencies.save(told.latencies);
   return 0;
 }

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cmath>
 #include <thread>
 
 #include "apps/hive-bench/load/http_client.hpp"
@@ -68,19 +67,6 @@ std::uint64_t storage_bytes(bench_cluster& cluster) {
 // 0: the node stands alone.
 std::uint64_t term_of(const bench_cluster& cluster) { return take(cluster.connect()->cluster_status()).term(); }
 
-// Waits out the window; CPU time that `spent` grew by, in percent of one core.
-double cpu_percent(const std::function<double()>& spent, double window_seconds, const progress& tell) {
-  const auto start = steady_clock::now();
-  const double before = spent();
-  poll_until(
-      [&] {
-        tell(static_cast<std::uint64_t>(seconds_since(start)), static_cast<std::uint64_t>(std::ceil(window_seconds)));
-        return seconds_since(start) >= window_seconds;
-      },
-      std::chrono::milliseconds{static_cast<std::int64_t>(window_seconds * 1e3) + 1'000});
-  return (spent() - before) / seconds_since(start) * 100;
-}
-
 // Seconds until the node has told a client how many tasks it holds.
 double measure_restart(bench_cluster& cluster, std::uint64_t queued) {
   const auto start = steady_clock::now();
@@ -123,30 +109,6 @@ figures run_backlog(const bench_options& options, const progress& tell) {
       taken["backlog_full_lifecycle_tasks_per_second"] / taken["backlog_empty_lifecycle_tasks_per_second"];
   taken["backlog_dispatch_p50_ratio"] =
       taken["backlog_full_dispatch_latency_p50_us"] / taken["backlog_empty_dispatch_latency_p50_us"];
-  return taken;
-}
-
-// What the node spends on workers that have nothing to do.
-figures run_workers(const bench_options& options, const progress& tell) {
-  bench_cluster cluster{options};
-  figures taken;
-  constexpr auto settle_seconds = 2.0;
-  const auto server = [&] { return cluster.server_cpu_seconds(); };
-  taken["idle_server_cpu_percent"] = cpu_percent(server, options.duration_seconds, tell);
-  const auto memory_before = cluster.server_memory_bytes();
-  const auto start = steady_clock::now();
-  cluster.start_workers(options.workers, options.slots, options.processes);
-  taken["workers_start_seconds"] = seconds_since(start);
-  cpu_percent(server, std::min(settle_seconds, options.duration_seconds), tell);
-  const double processes_before = cluster.workers_cpu_seconds();
-  const auto window_start = steady_clock::now();
-  taken["workers_server_cpu_percent"] = cpu_percent(server, options.duration_seconds, tell);
-  taken["workers_processes_cpu_percent"] =
-      (cluster.workers_cpu_seconds() - processes_before) / seconds_since(window_start) * 100;
-  const auto memory = static_cast<double>(cluster.server_memory_bytes()) - static_cast<double>(memory_before);
-  taken["server_bytes_per_worker"] = memory / options.workers;
-  const auto active = take(cluster.connect()->status()).workers_active();
-  if (active != options.workers) throw std::runtime_error("only " + std::to_string(active) + " workers stayed active");
   return taken;
 }
 

@@ -6,9 +6,9 @@ using namespace hive::bench;
 
 namespace {
 
-const option_names all_names{"clients", "workers", "slots",     "payload-bytes", "batch",       "count",     "duration",
-                             "warm-up", "rate",    "in-flight", "coalescing",    "subscribers", "processes", "layers",
-                             "needs",   "seed",    "tries",     "writers",       "nodes",       "connect",   "folder"};
+const option_names all_names{"clients", "workers", "slots",     "payload-bytes", "batch",  "count", "duration",
+                             "warm-up", "rate",    "in-flight", "coalescing",    "layers", "needs", "seed",
+                             "tries",   "writers", "nodes",     "connect",       "folder"};
 
 bench_options parsed(std::vector<std::string> arguments, const option_names& names = all_names) {
   CLI::App command{"test"};

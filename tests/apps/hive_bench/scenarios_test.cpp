@@ -45,7 +45,6 @@ const std::map<std::string, tiny_run>& tiny_runs() {
          "steady_server_cpu_us_per_task"}}},
       {"array",
        {{"--count", "500"}, {"array_items_per_second", "array_first_item_ms", "array_waiting_memory_bytes_per_item"}}},
-      {"limits", {{"--count", "20", "--waiting", "30"}, {"limits_narrow_tasks_per_second", "limits_wide_ratio"}}},
       {"resources", {{"--count", "100"}, {"resources_request_tasks_per_second", "resources_request_ratio"}}},
       {"resource-backlog",
        {{"--workers", "3", "--count", "10", "--waiting", "50"},
@@ -64,38 +63,16 @@ const std::map<std::string, tiny_run>& tiny_runs() {
         {"processes_per_second", "processes_bare_per_second", "processes_bare_ratio"}}},
       {"floor",
        {{"--count", "50", "--warm-up", "5"}, {"floor_append_p50_us", "floor_request_p50_us", "floor_switch_p50_us"}}},
-      {"events-fanout",
-       {{"--subscribers", "6", "--processes", "2", "--count", "20", "--rate", "100", "--warm-up", "5"},
-        {"fanout_deliveries_per_second", "fanout_delivery_latency_p50_us", "fanout_dispatch_latency_p50_us",
-         "fanout_alone_dispatch_latency_p50_us", "fanout_dispatch_p50_ratio"}}},
       {"backlog",
        {{"--count", "60"},
         {"backlog_create_tasks_per_second", "backlog_empty_lifecycle_tasks_per_second",
          "backlog_full_lifecycle_tasks_per_second", "backlog_full_dispatch_latency_p50_us", "backlog_lifecycle_ratio",
          "backlog_storage_bytes_per_task"}}},
-      {"workers", {{"--workers", "6", "--processes", "2", "--duration", "0.3"}, {"workers_start_seconds"}}},
       {"restart", {{"--count", "300"}, {"restart_seconds", "restart_after_kill_seconds"}}},
-      {"mixed",
-       {{"--duration", "0.5", "--rate", "100", "--subscribers", "2"},
-        {"mixed_tasks_per_second", "mixed_plan_steps_per_second", "mixed_reads_per_second",
-         "mixed_dispatch_latency_p50_us"}}},
-      {"http-create",
-       {{"--count", "100", "--clients", "3", "--warm-up", "5"},
-        {"http_create_tasks_per_second", "http_create_sdk_tasks_per_second", "http_create_ratio"}}},
-      {"http-claim", {{"--count", "100", "--slots", "4"}, {"http_claim_tasks_per_second"}}},
-      {"sse", {{"--subscribers", "20", "--count", "5"}, {"sse_server_bytes_per_stream", "sse_dispatch_p99_ratio"}}},
       {"failover",
        {{"--tries", "1", "--writers", "2"},
         {"failover_p50_seconds", "failover_max_seconds", "failover_return_p50_seconds", "failover_tries_count",
          "failover_acknowledged_tasks_count"}}},
-      {"transfer",
-       {{"--tries", "2"},
-        {"transfer_request_latency_p50_us", "transfer_request_latency_max_us", "transfer_write_latency_p50_us",
-         "transfer_write_latency_max_us", "transfer_acknowledged_tasks_count"}}},
-      {"read-consistency",
-       {{"--count", "20", "--warm-up", "5"},
-        {"read_leader_local_latency_p50_us", "read_leader_linearizable_latency_p99_us",
-         "read_follower_local_latency_p50_us", "read_follower_linearizable_latency_p99_us"}}},
   };
   return all;
 }
@@ -140,24 +117,15 @@ TEST_CASE("dispatch-latency runs") { check_scenario("dispatch-latency"); }
 TEST_CASE("cpp-interfaces runs") { check_scenario("cpp-interfaces"); }
 TEST_CASE("steady runs") { check_scenario("steady"); }
 TEST_CASE("array runs") { check_scenario("array"); }
-TEST_CASE("limits runs") { check_scenario("limits"); }
 TEST_CASE("growth runs") { check_scenario("growth"); }
 TEST_CASE("plan-forkjoin runs") { check_scenario("plan-forkjoin"); }
 TEST_CASE("plan-chain runs") { check_scenario("plan-chain"); }
 TEST_CASE("plan-random runs") { check_scenario("plan-random"); }
-TEST_CASE("events-fanout runs") { check_scenario("events-fanout"); }
 TEST_CASE("backlog runs") {
   const double bytes = check_scenario("backlog").at("figures").at("backlog_storage_bytes_per_task");
   CHECK(std::llround(bytes * 60) % 4096 == 0);  // whole pages, without an estimate for rows in memory
 }
-TEST_CASE("workers runs") { check_scenario("workers"); }
 TEST_CASE("restart runs") { check_scenario("restart"); }
-TEST_CASE("mixed runs") { check_scenario("mixed"); }
-TEST_CASE("mixed runs against a node that keeps nothing for long") {
-  const node served({"--set", "tasks.retention_ms=1000"});
-  const auto report = report_of("mixed", {"--connect", served.endpoint(), "--duration", "3", "--rate", "200"});
-  CHECK(report["figures"]["mixed_tasks_per_second"].get<double>() > 0);
-}
 TEST_CASE("floor runs") { check_scenario("floor"); }
 TEST_CASE("floor ends when it has too few descriptors, and says what for") {
   bool has_said_why = false;
@@ -173,16 +141,10 @@ TEST_CASE("floor ends when it has too few descriptors, and says what for") {
   CHECK(has_said_why);
 }
 TEST_CASE("processes runs") { check_scenario("processes"); }
-TEST_CASE("http-create runs") { check_scenario("http-create"); }
-TEST_CASE("http-claim runs") { check_scenario("http-claim"); }
 TEST_CASE("resources runs") { check_scenario("resources"); }
 TEST_CASE("resource-backlog runs") { check_scenario("resource-backlog"); }
-TEST_CASE("sse runs") { check_scenario("sse"); }
 TEST_CASE("failover runs") { check_scenario("failover"); }
-TEST_CASE("transfer runs") { check_scenario("transfer"); }
-TEST_CASE("read-consistency runs") { check_scenario("read-consistency"); }
 TEST_CASE("lifecycle runs on a cluster") { check_scenario("lifecycle", {"--nodes", "3"}); }
-TEST_CASE("events-fanout runs on a cluster") { check_scenario("events-fanout", {"--nodes", "3"}); }
 
 TEST_CASE("every scenario that the help names has a tiny run") {
   const auto help = run({program("hive-bench"), "--help"});

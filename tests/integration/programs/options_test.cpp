@@ -294,7 +294,7 @@ TEST_CASE("no option of hive-bench takes what nobody can have meant") {
       {"hive-bench lifecycle", "--rate", {"", "0", "-1", "nan", "1e99"}},
       {"hive-bench lifecycle", "--in-flight", not_counts},
       {"hive-bench create", "--batch", not_counts},
-      {"hive-bench limits", "--waiting", {"", "-1", "x"}},
+      {"hive-bench resource-backlog", "--waiting", {"", "-1", "x"}},
       {"hive-bench lifecycle", "--nodes", {"", "0", "2", "4", "-3", "x"}},
       {"hive-bench lifecycle", "--folder", {""}},
       {"hive-bench lifecycle", "--folder", {file, "/no/such/folder"}, 1, "hive-bench: "},
@@ -304,8 +304,6 @@ TEST_CASE("no option of hive-bench takes what nobody can have meant") {
       {"hive-bench plan-random", "--layers", not_counts},
       {"hive-bench plan-random", "--needs", not_counts},
       {"hive-bench plan-random", "--seed", {"", "-1", "x"}},
-      {"hive-bench events-fanout", "--subscribers", not_counts},
-      {"hive-bench events-fanout", "--processes", not_counts},
       {"hive-bench failover", "--tries", not_counts},
       {"hive-bench failover", "--writers", {"", "-1", "65"}},
   };
