@@ -56,6 +56,7 @@ hive_find(libcli11-dev CLI11)
 hive_find(nlohmann-json3-dev nlohmann_json)
 hive_find(libcjose-dev cjose)
 hive_find(libcsv-dev libcsv)
+hive_find(libpugixml-dev pugixml)
 hive_find(libyaml-dev libyaml)
 # Time zones, with the zone data of the system.
 hive_find(libabsl-dev absl)

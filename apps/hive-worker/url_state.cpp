@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/hived/file_store/s3_xml.hpp"
 #include "base/file_tree.hpp"
 #include "base/text.hpp"
 
@@ -256,7 +257,6 @@ result<input_state> url_reader::read_object(const std::string& url, const std::s
 
 result<input_state> url_reader::read_prefix(const std::string& bucket, const std::string& prefix) {
   constexpr int pages_max = 1'000;  // of 1,000 objects each
-  constexpr std::string_view opening = "<Contents>";
   running_hash hash;
   std::vector<listed_object> objects;
   std::string token;
@@ -267,21 +267,18 @@ result<input_state> url_reader::read_prefix(const std::string& bucket, const std
     const auto answer = send({"GET", url}, bucket);
     if (!answer) return answer.failure();
     if (!answer->is_success()) return refusal_of(*answer, /*is_s3=*/true);
-    const std::string_view body = answer->body;
-    if (body.find("</ListBucketResult>") == std::string_view::npos)
-      return error{errc::unavailable, "the server did not answer with a whole list of objects", {}};
-    for (std::size_t at = body.find(opening); at != std::string_view::npos; at = body.find(opening, at + 1)) {
-      const std::string_view object = body.substr(at, body.find("</Contents>", at) - at);
-      if (xml_text_of(object, "ETag").empty()) return input_state{};
-      std::string facts;
-      for (const char* const name : {"Key", "ETag", "Size"}) facts.append(xml_text_of(object, name)).push_back('\0');
+    const auto listing = read_s3_listing(answer->body);
+    if (!listing) return error{errc::unavailable, "the server did not answer with a whole list of objects", {}};
+    for (const s3_listing::object& object : listing->objects) {
+      if (object.etag.empty()) return input_state{};
+      const std::string facts = object.key + '\0' + object.etag + '\0' + object.size + '\0';
       hash.add(facts);
-      objects.push_back({std::string{xml_text_of(object, "LastModified")}, sha256_bytes(facts)});
+      objects.push_back({object.last_modified, sha256_bytes(facts)});
     }
-    token = xml_text_of(body, "NextContinuationToken");
+    token = listing->next_token;
     if (!token.empty()) continue;
     if (objects.empty()) return error{errc::not_found, "there is no object with this prefix", {}};
-    if (xml_text_of(body, "IsTruncated") == "true") break;
+    if (listing->is_truncated) break;
     return state_of_prefix(hash.finish(), std::move(objects));
   }
   return input_state{};

@@ -8,7 +8,7 @@ if(CCACHE)
   list(APPEND options -DCMAKE_CXX_COMPILER_LAUNCHER=${CCACHE})
 endif()
 # The SDK needs none of these.
-foreach(package IN ITEMS LMDB Raft CURL prometheus-cpp xxHash Boost CLI11 nlohmann_json cjose libcsv libyaml absl Catch2)
+foreach(package IN ITEMS LMDB Raft CURL prometheus-cpp xxHash Boost CLI11 nlohmann_json cjose libcsv pugixml libyaml absl Catch2)
   list(APPEND options -DCMAKE_DISABLE_FIND_PACKAGE_${package}=ON)
 endforeach()
 

@@ -10,6 +10,7 @@
 
 #include <spdlog/logger.h>
 
+#include "apps/hived/file_store/s3_xml.hpp"
 #include "base/small_file.hpp"
 #include "base/text.hpp"
 #include "base/text_file.hpp"
@@ -187,7 +188,7 @@ class web_identity_credentials final : public s3_credentials {
   }
 
   [[nodiscard]] result<temporary_keys> read_keys(std::string_view document) const {
-    const auto text_of = [document](std::string_view name) { return std::string{xml_text_of(document, name)}; };
+    const auto text_of = [document](std::string_view name) { return xml_text_of(document, name); };
     s3_keys keys{text_of("AccessKeyId"), text_of("SecretAccessKey"), text_of("SessionToken")};
     const auto expiry_ms = parse_time(text_of("Expiration"));
     if (!expiry_ms || !is_credential_text(keys.access_key) || !is_credential_text(keys.secret_key) ||
@@ -203,10 +204,11 @@ class web_identity_credentials final : public s3_credentials {
   [[nodiscard]] error refusal(const s3_answer& answer, std::string_view token) const {
     constexpr std::size_t explanation_bytes_max = 300;
     constexpr std::size_t quote_bytes = 16;
-    const std::string_view explanation = xml_text_of(answer.body, "Message");
+    const std::string explanation = xml_text_of(answer.body, "Message");
     std::string text = origin() + " answered with " + answer.describe();
     if (!explanation.empty() && explanation.find(token.substr(0, quote_bytes)) == std::string_view::npos)
-      text += ": " + as_utf8(join(split_words(explanation.substr(0, explanation_bytes_max), " \t\r\n"), " "));
+      text += ": " + as_utf8(join(
+                         split_words(std::string_view{explanation}.substr(0, explanation_bytes_max), " \t\r\n"), " "));
     return {errc::unavailable, text, {}};
   }
 

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "apps/hived/file_store/s3_xml.hpp"
 #include "apps/hived/outgoing/trust.hpp"
 #include "base/file_tree.hpp"
 #include "base/hex_text.hpp"
@@ -74,7 +75,7 @@ std::string header_of(CURL* easy, const char* name) {
 
 std::string s3_answer::describe() const {
   constexpr std::size_t code_bytes_max = 64;
-  const std::string code = as_utf8(std::string{xml_text_of(body, "Code").substr(0, code_bytes_max)});
+  const std::string code = as_utf8(xml_text_of(body, "Code").substr(0, code_bytes_max));
   return "status " + std::to_string(status) + (code.empty() ? "" : " " + code);
 }
 
@@ -89,14 +90,6 @@ std::string percent_encoded(std::string_view text) {
     }
   }
   return value;
-}
-
-std::string_view xml_text_of(std::string_view document, std::string_view name) {
-  const std::string opening = std::string{"<"}.append(name).append(">");
-  const std::size_t at = document.find(opening);
-  if (at == std::string_view::npos) return {};
-  document.remove_prefix(at + opening.size());
-  return trim(document.substr(0, document.find('<')));
 }
 
 s3_http::s3_http(s3_route route) : route_(std::move(route)), ca_bundle_(outgoing::find_ca_bundle()) {

@@ -68,10 +68,6 @@ struct s3_answer {
 /// The text as a value in a query or form, or as one segment of a URL's path.
 std::string percent_encoded(std::string_view text);
 
-/// The text of the first element with this name, without blanks around it; empty if there is none. Entities are not
-/// decoded.
-std::string_view xml_text_of(std::string_view document, std::string_view name);
-
 /// Sends blocking requests, and reuses connections. By default it follows no redirects, and ignores proxy environment
 /// variables. Thread-safe.
 class s3_http {

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "apps/hived/file_store/file_store.hpp"
+#include "apps/hived/file_store/s3_xml.hpp"
 #include "base/file_tree.hpp"
 #include "base/store_names.hpp"
 #include "base/text.hpp"
@@ -133,13 +134,13 @@ class s3_store final : public piece_store {
   /// A 403 never counts, because the object may exist. A 404 without S3's code needs a listing that agrees.
   bool is_absent(const std::string& name, const s3_answer& answer) {
     if (answer.status != http_not_found) return false;
-    const std::string_view code = xml_text_of(answer.body, "Code");
+    const std::string code = xml_text_of(answer.body, "Code");
     return code == "NoSuchKey" || (code != "NoSuchBucket" && is_unlisted(name));
   }
 
   [[nodiscard]] error refusal(const s3_action& action, const s3_answer& answer) {
     std::string text = address_.bucket_url + " answered a " + action.method + " with " + answer.describe();
-    const std::string_view code = xml_text_of(answer.body, "Code");
+    const std::string code = xml_text_of(answer.body, "Code");
     if (answer.status == http_forbidden && (code.empty() || code == "AccessDenied")) {
       text += "; the keys from " + credentials_->origin() + " need " + action.rights;
     } else if (code == "AuthorizationHeaderMalformed" || code == "PermanentRedirect") {

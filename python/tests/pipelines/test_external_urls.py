@@ -391,6 +391,23 @@ def test_a_prefix_that_has_only_gained_objects_does_not_fail_its_step(bare_rig: 
             assert outcome(rig, PLAN, f"s3://{bucket}/") == expected, bucket
 
 
+def test_a_listing_continues_after_a_key_that_xml_escapes(bare_rig: Rig) -> None:
+    last = {"R&amp;D/b": ("1", 1)}
+
+    def answer(path: str) -> Answer:
+        if "continuation-token=R%26D%2Fa&" in path:
+            return listing(last)
+        status, body, headers = listing({} if "continuation-token" in path else {"R&amp;D/a": ("1", 1)})
+        token = b"<NextContinuationToken>R&amp;D/a</NextContinuationToken>"
+        return status, body.replace(b"<Contents>", token + b"<Contents>"), headers
+
+    with Scripted(answer) as server:
+        start_s3_worker(bare_rig, server)
+        assert [runs(bare_rig, "s3://hive/") for _ in range(2)] == [True, False]
+        last["R&amp;D/b"] = ("2", 2)
+        assert runs(bare_rig, "s3://hive/")
+
+
 ARRAY = PLAN.replace("name: read,", "name: read, array: 1-8,").replace("echo read", "echo ${{ item }}")
 
 
