@@ -6,8 +6,8 @@
 #include <google/protobuf/descriptor.h>
 #include <nlohmann/json.hpp>
 
-#include "base/hex_text.hpp"
 #include "base/nearest_name.hpp"
+#include "base/percent_decoding.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "wire/schema/json_fields.hpp"
@@ -101,22 +101,11 @@ error unknown_field(const google::protobuf::Descriptor& descriptor, const std::s
 }  // namespace
 
 result<std::string> decode_url(std::string_view text, bool is_query) {
-  if (text.find('%') == std::string_view::npos && text.find('+') == std::string_view::npos) return std::string(text);
-  std::string decoded;
-  decoded.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '+' && is_query) {
-      decoded += ' ';
-    } else if (text[i] != '%') {
-      decoded += text[i];
-    } else {
-      if (i + 2 >= text.size() || hex_value(text[i + 1]) < 0 || hex_value(text[i + 2]) < 0)
-        return error{errc::invalid_argument, "a percent sign must be followed by two hexadecimal digits", {}};
-      decoded += static_cast<char>(hex_value(text[i + 1]) * 16 + hex_value(text[i + 2]));
-      i += 2;
-    }
-  }
-  return decoded;
+  std::string spaced{text};
+  if (is_query) std::ranges::replace(spaced, '+', ' ');
+  auto decoded = percent_decoded(spaced);
+  if (!decoded) return error{errc::invalid_argument, "a percent sign must be followed by two hexadecimal digits", {}};
+  return *std::move(decoded);
 }
 
 result<query_fields> parse_query(std::string_view text) {

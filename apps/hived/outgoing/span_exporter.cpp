@@ -1,12 +1,12 @@
 #include "apps/hived/outgoing/span_exporter.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <iterator>
 
 #include <nlohmann/json.hpp>
 
+#include "base/percent_decoding.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
 #include "wire/schema/message_json.hpp"
@@ -77,21 +77,6 @@ std::pair<std::size_t, std::string> rejected_by(const http_answer& answer) {
           "the collector rejected them" + (message.is_string() ? ": " + message.dump() : "")};
 }
 
-std::optional<std::string> percent_decoded(std::string_view text) {
-  std::string decoded;
-  while (!text.empty()) {
-    auto byte = static_cast<unsigned char>(text.front());
-    const std::size_t size = byte == '%' ? 3 : 1;
-    if (text.size() < size) return std::nullopt;
-    const char* const end = text.data() + size;
-    if (size > 1 && std::from_chars(text.data() + 1, end, byte, 16).ptr != end) return std::nullopt;
-    if (byte < ' ') return std::nullopt;
-    decoded += static_cast<char>(byte);
-    text.remove_prefix(size);
-  }
-  return decoded;
-}
-
 }  // namespace
 
 std::optional<text_pairs> parse_otel_pairs(std::string_view text) {
@@ -106,6 +91,7 @@ std::optional<text_pairs> parse_otel_pairs(std::string_view text) {
     const auto is_plain = [](char letter) { return letter > ' ' && letter <= '~' && letter != ':'; };
     auto value = percent_decoded(trim(entry.substr(equals + 1), " \t"));
     if (name.empty() || !std::all_of(name.begin(), name.end(), is_plain) || !value) return std::nullopt;
+    if (std::ranges::any_of(*value, [](unsigned char byte) { return byte < ' '; })) return std::nullopt;
     pairs.emplace_back(name, *std::move(value));
   }
   return pairs;

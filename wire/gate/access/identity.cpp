@@ -10,6 +10,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/hex_text.hpp"
+#include "base/percent_decoding.hpp"
 #include "base/task_scope.hpp"
 #include "base/text.hpp"
 #include "wire/gate/access/certificate_time.hpp"
@@ -40,17 +41,6 @@ std::string percent_encoded(std::string_view name) {
     text += letter == '*' || is_identity_word(one) ? std::string{one} : "%" + to_hex(one);
   }
   return text;
-}
-
-std::optional<std::string> percent_decoded(std::string_view text) {
-  std::string name;
-  while (!text.empty()) {
-    const bool is_escape = text.front() == '%';
-    if (is_escape && (text.size() < 3 || hex_value(text[1]) < 0 || hex_value(text[2]) < 0)) return std::nullopt;
-    name += is_escape ? static_cast<char>((hex_value(text[1]) * 16) + hex_value(text[2])) : text.front();
-    text.remove_prefix(is_escape ? 3 : 1);
-  }
-  return name;
 }
 
 /// "type=mail;queue=eu*". Empty without a scope.
