@@ -11,12 +11,13 @@
 #include "base/file_identity.hpp"
 #include "base/file_io.hpp"
 #include "base/file_tree.hpp"
+#include "base/hex_text.hpp"
 #include "base/paced_sync.hpp"
+#include "base/sha256.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "client/calls/single_call.hpp"
 #include "client/calls/transfer_channel.hpp"
 #include "client/client.hpp"
-#include "wire/gate/access/sha256.hpp"
 
 namespace hive {
 namespace {
@@ -139,7 +140,7 @@ class backup_download {
     while (summary_.pieces + summary_.pieces_missing < copy_.pieces()) {
       if (auto fetched = fetch_page_of_pieces(); !fetched) return fetched.failure();
     }
-    backup_seal seal{summary_.bytes, digest_.finish()};
+    backup_seal seal{summary_.bytes, to_hex(digest_.finish())};
     if (copy_.has_pieces()) seal.state_bytes = copy_.bytes();
     if (auto written = into_.append(to_text(seal)); !written) return written.failure();
     summary_.bytes += backup_seal_bytes;
@@ -228,7 +229,7 @@ class backup_download {
   part_file& into_;
   const backup_progress& on_progress_;
   const std::uint64_t total_;
-  gate::sha256 digest_;
+  sha256 digest_;
   backup_summary summary_;
 };
 

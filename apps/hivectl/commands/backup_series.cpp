@@ -17,12 +17,12 @@
 #include "apps/hivectl/commands/restore_files.hpp"
 #include "apps/hivectl/export/owned_folder.hpp"
 #include "base/hex_text.hpp"
+#include "base/sha256.hpp"
 #include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "base/wall_clock.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "persistence/folder.hpp"
-#include "wire/gate/access/sha256.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -60,13 +60,13 @@ bool matches_its_checksum(const std::filesystem::path& path) {
   std::string part(backup_seal_bytes, '\0');
   const auto seal = pread_all(file.get(), part, end) ? parse_backup_seal(part) : std::nullopt;
   if (!seal || seal->bytes != end) return false;
-  gate::sha256 digest;
+  sha256 digest;
   for (std::uint64_t at = 0; at < end; at += part.size()) {
     part.resize(std::min<std::uint64_t>(end - at, 1U << 20U));
     if (!pread_all(file.get(), part, at) || part.empty()) return false;
     digest.add(part);
   }
-  return seal->sha256 == digest.finish();
+  return seal->sha256 == to_hex(digest.finish());
 }
 
 }  // namespace

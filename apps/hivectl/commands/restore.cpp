@@ -18,6 +18,8 @@
 #include "apps/hivectl/commands/rewind.hpp"
 #include "apps/hivectl/export/owned_folder.hpp"
 #include "apps/hivectl/storage/stopped_folder.hpp"
+#include "base/hex_text.hpp"
+#include "base/sha256.hpp"
 #include "base/store_mark.hpp"
 #include "base/time_text.hpp"
 #include "client/calls/backup_seal.hpp"
@@ -34,7 +36,6 @@
 #include "persistence/lmdb/file_check.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
-#include "wire/gate/access/sha256.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -174,7 +175,7 @@ result<copied_state> copy_state(const fs::path& from, const fs::path& to, const 
   const std::uint64_t total = wanted + (wanted - std::min(wanted, state_bytes));
   std::vector<char> buffer(1U << 20U);
   std::uint64_t bytes = 0;
-  gate::sha256 digest;
+  sha256 digest;
   while (bytes < wanted) {
     const auto got = ::read(source.get(), buffer.data(), std::min<std::uint64_t>(buffer.size(), wanted - bytes));
     if (got < 0) return restore_failure("read", from);
@@ -187,7 +188,7 @@ result<copied_state> copy_state(const fs::path& from, const fs::path& to, const 
     bytes += static_cast<std::uint64_t>(got);
     if (options.on_progress) options.on_progress(bytes, total);
   }
-  if (*seal && ((*seal)->bytes != bytes || (*seal)->sha256 != digest.finish()))
+  if (*seal && ((*seal)->bytes != bytes || (*seal)->sha256 != to_hex(digest.finish())))
     return error{errc::data_loss,
                  from.string() + " is damaged: its SHA-256 checksum does not match; use another backup", "FILE"};
   if (::fsync(target.get()) != 0) return restore_failure("write", to);

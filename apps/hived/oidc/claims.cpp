@@ -14,8 +14,9 @@
 #include <fmt/format.h>
 
 #include "apps/hived/oidc/signatures.hpp"
+#include "base/hex_text.hpp"
+#include "base/sha256.hpp"
 #include "base/text.hpp"
-#include "wire/gate/access/sha256.hpp"
 
 namespace hive::oidc {
 namespace {
@@ -46,9 +47,8 @@ std::string escaped(std::string_view text) {
 std::string subject_name(const issuer& from, const std::string& subject) {
   std::string name = from.name + ":" + escaped(subject);
   if (name.size() <= caller_name_bytes_max) return name;
-  gate::sha256 hash;
-  hash.add(name);
-  return name.substr(0, caller_name_bytes_max - 1 - name_hash_digits) + "#" + hash.finish().substr(0, name_hash_digits);
+  return name.substr(0, caller_name_bytes_max - 1 - name_hash_digits) + "#" +
+         to_hex(sha256_bytes(name)).substr(0, name_hash_digits);
 }
 
 /// "company:00u1ab (alice@example.org)". The shown name gets only the room that is left, so it never changes the first

@@ -1,4 +1,5 @@
 #include "wire/gate/access/access_token.hpp"
+#include "base/sha256.hpp"
 
 #include <array>
 
@@ -35,11 +36,6 @@ std::string sign(std::string_view secret, std::string_view text) {
 
 bool is_access_token(std::string_view text) { return text.starts_with(prefix); }
 
-std::string hash_of_token(std::string_view secret) {
-  std::string hash(SHA256_DIGEST_LENGTH, '\0');
-  SHA256(reinterpret_cast<const unsigned char*>(secret.data()), secret.size(),
-         reinterpret_cast<unsigned char*>(hash.data()));
-  return hash;
-}
+std::string hash_of_token(std::string_view secret) { return sha256_bytes(secret); }
 
 }  // namespace hive::gate
